@@ -162,7 +162,10 @@ let package = Package(
             swiftSettings: hot),
         .target(
             name: "Compression",
-            dependencies: ["CodecKernels", "Kernels", "Platform", "CPlatformShims", "CZlib", "CChecksum"],
+            dependencies: [
+                "CodecKernels", "Kernels", "Platform", "CPlatformShims", "CZlib", "CChecksum",
+                .product(name: "HeapModule", package: "swift-collections"),
+            ],
             exclude: ["FORMAT.md"],
             swiftSettings: hot),
         .target(name: "Losses", dependencies: ["DataRows", "Kernels", "Platform"], swiftSettings: hot),

@@ -4,11 +4,29 @@
 internal import CodecKernels
 import Kernels
 
+/// Where a valid message has the positions of its kept elements, and where their values are as float32.
+@unsafe struct KeptElements {
+    let places: UnsafeRawPointer
+    let values: UnsafeRawPointer
+    let count: Int
+}
+
+/// A codec whose messages have positions and values: a sparsifier, alone or followed by a second codec.
+protocol KeepsElements: Codec {
+    /// Writes a message, and returns its length. `select` must act like `Sparsifier.selectFinite`.
+    func encode(
+        draw: CodecDraw, into bytes: inout MutableRawSpan,
+        select: (_ places: UnsafeMutableRawPointer) throws(CodecError) -> Int
+    ) throws(CodecError) -> Int
+    /// Checks a message. The result is valid while the message exists, and until this codec is used again.
+    func keptElements(of bytes: RawSpan) throws(CodecError) -> KeptElements
+}
+
 /// A codec that keeps some elements of a vector and sets the others to zero.
 ///
 /// A message is `CodecHeader`, the places (which elements are kept), then the values of these elements as float32. In a
 /// composition, the message of a second codec replaces the values.
-protocol Sparsifier: Codec {
+protocol Sparsifier: KeepsElements {
     var header: CodecHeader { get }
     /// The largest number of elements that a message keeps; exactly that number if `keepsFixedNumber`.
     var keptCapacity: Int { get }
@@ -74,10 +92,19 @@ extension Sparsifier {
         -> Int
     {
         try check(vector, bytes)
+        return try unsafe encode(draw: draw, into: &bytes) { places throws(CodecError) in
+            try unsafe selectFinite(vector, draw: draw, places: places)
+        }
+    }
+
+    func encode(
+        draw: CodecDraw, into bytes: inout MutableRawSpan,
+        select: (_ places: UnsafeMutableRawPointer) throws(CodecError) -> Int
+    ) throws(CodecError) -> Int {
         header.write(into: &bytes)
         return try unsafe bytes.withUnsafeMutableBytes { (bytes) throws(CodecError) -> Int in
             let places = unsafe bytes.baseAddress! + CodecHeader.byteCount
-            let kept = try unsafe selectFinite(vector, draw: draw, places: places)
+            let kept = try unsafe select(places)
             unsafe (places + placeBytes(kept: kept)).copyMemory(from: keptValues, byteCount: 4 * kept)
             return encodedBytes(kept: kept)
         }
@@ -88,35 +115,41 @@ extension Sparsifier {
         throws(CodecError)
     {
         try check(vector)
+        try unsafe write(keptElements(of: bytes), adding: adding, scale: scale, into: &vector)
+    }
+
+    func keptElements(of bytes: RawSpan) throws(CodecError) -> KeptElements {
         try header.check(bytes)
-        try unsafe bytes.withUnsafeBytes { (bytes) throws(CodecError) in
+        return try unsafe bytes.withUnsafeBytes { (bytes) throws(CodecError) -> KeptElements in
             let body = unsafe UnsafeRawBufferPointer(rebasing: bytes[CodecHeader.byteCount...])
             let listedCount = try unsafe readPlaces(body, offset: CodecHeader.byteCount)
             // If the places do not tell the number of elements, the bytes after them do, at 4 bytes per value.
             let kept = listedCount ?? min(keptCapacity, max(0, body.count - placeBytes(kept: 0)) / 4)
             let expected = encodedBytes(kept: kept)
             guard bytes.count == expected else { throw .wrongLength(found: bytes.count, expected: expected) }
-            let values = unsafe body.baseAddress! + placeBytes(kept: kept)
-            try unsafe writeKept(
-                places: body.baseAddress!, values: values, kept: kept, adding: adding, scale: scale, into: &vector)
+            let places = body.baseAddress!
+            return unsafe KeptElements(places: places, values: places + placeBytes(kept: kept), count: kept)
         }
     }
 
     /// Writes the kept values to their positions in the vector. Sets the vector to zero first, unless `adding`.
-    func writeKept(
-        places: UnsafeRawPointer, values: UnsafeRawPointer, kept: Int, adding: Bool, scale: Float,
-        into vector: inout MutableSpan<Float>
-    ) throws(CodecError) {
+    func write(_ kept: KeptElements, adding: Bool, scale: Float, into vector: inout MutableSpan<Float>)
+        throws(CodecError)
+    {
         let isValid = unsafe vector.withUnsafeMutableBufferPointer { vector in
-            guard let y = vector.baseAddress else { return kept == 0 }
+            guard let y = vector.baseAddress else { return unsafe kept.count == 0 }
             if !adding { unsafe y.update(repeating: 0, count: vector.count) }
-            return unsafe scatter(places: places, values: values, kept: kept, adding: adding, scale: scale, into: y)
+            return unsafe scatter(
+                places: kept.places, values: kept.values, kept: kept.count, adding: adding, scale: scale, into: y)
         }
-        guard isValid else {
-            throw .corrupt(
-                byte: CodecHeader.byteCount, found: "invalid places or values",
-                expected: "one finite value for each place")
-        }
+        guard isValid else { throw .invalidKeptElements }
+    }
+}
+
+extension CodecError {
+    static var invalidKeptElements: CodecError {
+        .corrupt(
+            byte: CodecHeader.byteCount, found: "invalid places or values", expected: "one finite value for each place")
     }
 }
 

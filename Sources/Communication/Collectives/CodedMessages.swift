@@ -56,6 +56,8 @@ final class CodingClock {
     private let timesAll: Bool
     /// Whether the codec works on the calling thread. See `DelegatingCodec`.
     private let isOnThisThread: Bool
+    /// Whether the codecs read lists, so that a call is short however long its vector is.
+    var readsLists = false
 
     init(_ codecTime: CodecTime, isOnThisThread: Bool = true) {
         self.codecTime = codecTime
@@ -73,7 +75,7 @@ final class CodingClock {
     ) -> CodecError? {
         floats &+= count
         let fewestAlwaysTimed = 16_384
-        let isShort = count < fewestAlwaysTimed
+        let isShort = readsLists || count < fewestAlwaysTimed
         if isShort && !timesAll {
             callsUntilTimed &-= 1
             if callsUntilTimed >= 0 { return Self.failure(of: body) }

@@ -164,7 +164,7 @@ package final class CompressedAverage: CodedMessages {
         try exchangeWithServers(FusedSumPayload(payload, holding: heldTerms))
     }
 
-    private func exchangeWithServers(_ payload: some Payload) throws {
+    func exchangeWithServers(_ payload: some Payload) throws {
         if collective == .multiServer {
             try payload.sendToServers()
             try payload.receiveFromServers()

@@ -124,10 +124,22 @@ final class CompressionSites {
         do throws(CodecError) {
             guard let feedback else { return try siteCodec.codec.encode(vector, draw: draw, into: &bytes) }
             return try feedback.encode(vector, at: site, by: siteCodec.feedback, draw: draw, into: &bytes)
-        } catch {
-            guard case .notFinite(let index, let value) = error else { throw error }
-            throw .notFinite(index: range(of: site).lowerBound + index, value: value)
-        }
+        } catch { throw error.moved(by: range(of: site).lowerBound) }
+    }
+
+    /// Like `encode`, for the site's part of a sorted list. The codec must be a `ListCodec`.
+    func encode(
+        _ list: SparseEntries, in range: Range<Int>, at site: Int, step: UInt64,
+        into memory: UnsafeMutableRawBufferPointer
+    ) throws(CodecError) -> Int {
+        var bytes = unsafe MutableRawSpan(_unsafeBytes: memory)
+        let draw = CompressedAverage.draw(seed: seed, rank: rank, site: site, step: step)
+        let codec = codec(of: site, count: range.count).lists!
+        let first = range.lowerBound
+        do throws(CodecError) {
+            guard let feedback else { return try unsafe codec.encode(list, from: first, draw: draw, into: &bytes) }
+            return try unsafe feedback.encode(list, from: first, at: site, by: codec, draw: draw, into: &bytes)
+        } catch { throw error.moved(by: first) }
     }
 
     /// Like `encode`, for `share` times the sum of some messages of `codec`, which must be the site's codec. Overwrites
@@ -159,6 +171,13 @@ final class CompressionSites {
     }
 }
 
+extension CodecError {
+    /// The same error for a longer vector, in which the encoded one begins at `first`.
+    fileprivate func moved(by first: Int) -> CodecError {
+        if case .notFinite(let index, let value) = self { .notFinite(index: first + index, value: value) } else { self }
+    }
+}
+
 /// A codec, together with cached copies of the properties that are read for every message.
 final class SiteCodec {
     let codec: any Codec
@@ -166,6 +185,8 @@ final class SiteCodec {
     let maximumEncodedBytes: Int
     /// The size of every message in bytes; nil if it varies.
     let fixedBytes: Int?
+    /// Nil unless the codec can read lists.
+    private(set) lazy var lists = ListCodec(codec)
 
     init(_ codec: any Codec) {
         self.codec = codec

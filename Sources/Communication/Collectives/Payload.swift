@@ -112,17 +112,14 @@ extension ExactPayload {
             try unsafe communicator.lend(floats(head), to: peer)
             return
         }
-        try unsafe communicator.send(byteCount: 4 * (head.count + tail.count), to: peer) { bytes in
-            unsafe bytes.copyMemory(from: UnsafeRawBufferPointer(floats(head)))
-            unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[(4 * head.count)...])
-                .copyMemory(from: UnsafeRawBufferPointer(floats(tail)))
+        try unsafe communicator.send(byteCount: 4 * (head.count + tail.count), to: peer) {
+            unsafe vector.copy(head, and: tail, to: $0)
         }
     }
 
     func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError) {
-        try unsafe communicator.receive(byteCount: 4 * (head.count + tail.count), from: peer) { bytes in
-            unsafe floats(head).take(bytes.baseAddress, adding: adding)
-            unsafe floats(tail).take(bytes.baseAddress.map { unsafe $0 + 4 * head.count }, adding: adding)
+        try unsafe communicator.receive(byteCount: 4 * (head.count + tail.count), from: peer) {
+            unsafe vector.take(head, and: tail, from: $0, adding: adding)
         }
     }
 }
@@ -158,6 +155,21 @@ extension Communicator {
 }
 
 extension FloatVector {
+    /// Writes the floats of two ranges to a message.
+    @inline(__always) func copy(_ head: Range<Int>, and tail: Range<Int>, to message: UnsafeMutableRawBufferPointer) {
+        unsafe message.copyMemory(from: UnsafeRawBufferPointer(FloatVector(rebasing: self[head])))
+        unsafe UnsafeMutableRawBufferPointer(rebasing: message[(4 * head.count)...])
+            .copyMemory(from: UnsafeRawBufferPointer(FloatVector(rebasing: self[tail])))
+    }
+
+    /// Adds such a message to the floats of its ranges, or copies it there.
+    @inline(__always)
+    func take(_ head: Range<Int>, and tail: Range<Int>, from message: UnsafeRawBufferPointer, adding: Bool) {
+        let first = message.baseAddress
+        unsafe FloatVector(rebasing: self[head]).take(first, adding: adding)
+        unsafe FloatVector(rebasing: self[tail]).take(first.map { unsafe $0 + 4 * head.count }, adding: adding)
+    }
+
     /// Adds `count` floats from `source` to this vector, or copies them into it. `source` may be nil if the vector is
     /// empty. It may also be the vector itself, if a message has arrived in place.
     @inline(__always) func take(_ source: UnsafeRawPointer?, adding: Bool) {

@@ -196,11 +196,12 @@ extension Communicator {
         try beginPull(WindowStream(windows), read)
     }
 
-    /// Like `beginPull` with a list of windows, but allocates nothing.
+    /// Like `beginPull` with a list of windows, but allocates nothing. In shared memory, a rank that reads only some
+    /// floats can pass their `byteCount` for its traffic.
     package func beginPull(
-        _ stream: WindowStream, _ read: (_ index: Int, _ x: Vector, _ version: UInt64) -> Void
+        _ stream: WindowStream, byteCount: Int? = nil, _ read: (_ index: Int, _ x: Vector, _ version: UInt64) -> Void
     ) throws(FabricError) {
-        if stream.owner != rank { countPulled(stream.byteCount) }
+        if stream.owner != rank { countPulled(byteCount ?? stream.byteCount) }
         try call { () throws(FabricError) in
             try transport.beginPull(stream) { index in
                 noteRead()
@@ -252,9 +253,9 @@ extension Communicator {
         }
     }
 
-    /// Like `post(_:_:)`, but allocates nothing on the native and the wall clock.
-    package func post(_ push: StreamPush) throws(FabricError) {
-        if push.stream.owner != rank { countPushed(push.stream.byteCount) }
+    /// Like `post(_:_:)`, but allocates nothing on the native and the wall clock. `byteCount` is as in `beginPull`.
+    package func post(_ push: StreamPush, byteCount: Int? = nil) throws(FabricError) {
+        if push.stream.owner != rank { countPushed(byteCount ?? push.stream.byteCount) }
         try call { () throws(FabricError) in try transport.post(push.stream, push.apply) }
     }
 

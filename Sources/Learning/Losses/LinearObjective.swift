@@ -162,46 +162,10 @@ package final class SparsePenalty: Sendable {
         if let shares = unsafe penaltyWeights { unsafe Kernels.prefetchWeights(shares, rows.indices + start, count) }
     }
 
-    /// Prefetches the row's weights for writing, which helps if another core wrote them last. `nonzeros` limits this to
-    /// a part of the row.
-    @inlinable @inline(__always) package func claim(_ row: Int, nonzeros: Range<Int>? = nil) {
+    /// Prefetches the row's weights for writing, which helps if another core wrote them last.
+    @inlinable @inline(__always) package func claim(_ row: Int) {
         let start = unsafe rows.rowOffsets[row]
-        let nonzeros = unsafe nonzeros ?? 0..<(rows.rowOffsets[row &+ 1] &- start)
-        unsafe prefetchForAdding(model, rows.indices + start + nonzeros.lowerBound, nonzeros.count)
-    }
-
-    /// Like `apply`, but updates only the given range of the row's nonzeros and, if requested, the intercept.
-    @inlinable @inline(__always)
-    package func apply(_ row: Int, nonzeros: Range<Int>, intercept: Bool, derivative: Float, stepSize: Float) {
-        let start = unsafe rows.rowOffsets[row] &+ nonzeros.lowerBound
-        let scale = -stepSize * derivative
-        unsafe applyNonzeros(start, nonzeros.count, scale: scale, stepSize: stepSize)
-        if unsafe intercept && interceptIndex >= 0 { unsafe addProduct(scale, 1, to: model + interceptIndex) }
-    }
-
-    /// Like `read(_:into:)`, but copies only the given range of the row's nonzeros and, if requested, the intercept.
-    @inlinable @inline(__always)
-    package func read(
-        _ row: Int, nonzeros: Range<Int>, intercept: Bool, into coordinates: UnsafeMutablePointer<Float>
-    ) {
-        let start = unsafe rows.rowOffsets[row]
-        let count = unsafe rows.rowOffsets[row &+ 1] &- start
-        let first = nonzeros.lowerBound
-        unsafe gather(model, rows.indices + start + first, nonzeros.count, into: coordinates + first)
-        if unsafe intercept && interceptIndex >= 0 {
-            unsafe coordinates[count] = model[interceptIndex].load(ordering: .relaxed)
-        }
-    }
-
-    /// Returns how many nonzeros of the row belong to features below `feature`.
-    package func nonzeros(_ row: Int, below feature: Int) -> Int {
-        let start = unsafe rows.rowOffsets[row]
-        var (low, high) = (0, unsafe rows.rowOffsets[row &+ 1] &- start)
-        while low < high {
-            let middle = (low + high) / 2
-            if unsafe Int(rows.indices[start + middle]) < feature { low = middle + 1 } else { high = middle }
-        }
-        return low
+        unsafe prefetchForAdding(model, rows.indices + start, rows.rowOffsets[row &+ 1] &- start)
     }
 
     /// Marks the cache lines that `apply` changes for a row.

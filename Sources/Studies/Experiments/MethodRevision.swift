@@ -20,6 +20,8 @@ struct MethodRevision: Sendable {
             (run.options.stepSize.start == nil && run.survey == nil) || run.hasPilot
         },
         MethodRevision(name: "codecs", number: 2) { _, needs in needs.coding?.omitsZeros == false },
+        MethodRevision(name: "penalties on sparse rows", number: 2) { _, needs in needs.spreadsPenalty },
+        MethodRevision(name: "lists of nonzeros", number: 2) { _, needs in needs.pricesFurtherLists },
         MethodRevision(name: "continued models", number: 2) { run, _ in run.startParameters != nil },
         MethodRevision(name: "dropped gradients", number: 2) { run, _ in
             run.options.algorithm.facts.hasSetting("take")

@@ -19,7 +19,7 @@ import Testing
     /// The algorithms whose plain steps are sparse.
     private static let sparse = [
         "gradient-aggregation", "model-aggregation", "backup-workers", "local-sgd", "fedavg", "asgd", "ssp", "dc-asgd",
-        "rennala-sgd", "ringmaster-asgd", "delayed-sgd", "minibatch-sgd",
+        "rennala-sgd", "ringmaster-asgd", "delayed-sgd", "minibatch-sgd", "csgd", "ec-sgd",
     ]
     private static let ofRanks = Algorithm.builtIn.filter {
         $0 is any MessageAlgorithm.Type && $0.facts.options.isSuperset(of: [.batchSize, .clock])
@@ -68,13 +68,15 @@ import Testing
         #expect((passes > 0) == copiesModel(algorithm, clock: clock))
     }
 
-    /// A client of `fedavg` resets all of its optimizer's state in each round.
+    /// A client of `fedavg` resets all of its optimizer's state in each round. A lazy optimizer would step the zeros
+    /// that a codec sends.
     @Test(arguments: sparse, sparseOptimizers)
     func `an optimizer that skips zeros adds no pass`(algorithm: String, name: String) throws {
         let optimizer = try OptimizerConfiguration(parsing: name)
+        let hasCodec = try Algorithm(parsing: algorithm).facts.options.contains(.errorFeedback) || algorithm == "ec-sgd"
         for problem in [nil, try sparseNetwork(rows: 16, features: 1 << 15, hidden: [8])] {
             let found = try run(algorithm, clock: "virtual", on: problem) { $0.stepRule.optimizer = optimizer }
-            #expect((found?.passes.passes == 0) == (algorithm != "fedavg"))
+            #expect((found?.passes.passes == 0) == (algorithm != "fedavg" && !(hasCodec && optimizer.isLazy)))
         }
     }
 
@@ -147,7 +149,7 @@ import Testing
     @Test func `the note gives the ratio of the counted passes, and what causes them`() throws {
         let gossip = try #require(try run("dsgd:period=2", clock: "virtual"))
         // Each of the 4 workers makes 2 steps, and mixes once.
-        let perMinibatch = 2 * (Double(Self.rows.nonzeroCount) / 16 + 1) * 8.5
+        let perMinibatch = (2 * (Double(Self.rows.nonzeroCount) / 16 + 1) + 1) * 8.5
         let expected = 4 * Double(Self.features + 1) / (8 * perMinibatch)
         #expect(gossip.passes.passes == 4 && abs((gossip.passes.passOverRows ?? 0) / expected - 1) < 1e-9)
         #expect(gossip.plan.remedyForPasses == "dsgd:period=32 makes fewer passes")
@@ -168,7 +170,8 @@ import Testing
         let gradient = ranks.workers[0].gradient
         if gradient.count > 0 { gradient[Self.features - 1] = 7 }
         _ = try MinibatchTimer(ranks).medianSeconds()
-        #expect(gradient.count > 0 ? gradient[Self.features - 1] == 7 : ranks.workers[0].minibatches.source == nil)
+        #expect(gradient.count > 0 ? gradient[Self.features - 1] == 7 : ranks.workers[0].passes == 0)
+        #expect(ranks.plan.takesSparseSteps)
     }
 
     @Test(arguments: ["asgd", "dc-asgd", "dc-asgd:adaptive=yes", "rennala-sgd", "ad-psgd", "minibatch-sgd"])

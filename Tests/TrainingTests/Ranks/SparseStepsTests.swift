@@ -1,4 +1,5 @@
 import Collectives
+import Compression
 import Datasets
 import Measurement
 import Messaging
@@ -10,18 +11,36 @@ import Testing
 
 @testable import Training
 
-/// A problem that offers no sparse gradients, so that all steps on it are dense.
+/// A problem whose minibatches seem so long that all steps on it are dense. Its messages may still be lists.
 struct WithDenseSteps: MinibatchProblem {
-    let problem: any MinibatchProblem
+    private struct LongRows: ListsGradients {
+        let rows: any ListsGradients
 
-    init(_ problem: any MinibatchProblem) { self.problem = problem }
+        var listShape: GradientListShape {
+            var shape = rows.listShape
+            shape.entriesPerRow = 1e12
+            return shape
+        }
+
+        var storedRows: SparseDataset? { rows.storedRows }
+        func makePass(_ setup: PassSetup) throws(InputError) -> any MinibatchPass { try rows.makePass(setup) }
+    }
+
+    let problem: any MinibatchProblem
+    /// Whether to hide the rows, too. Otherwise single rows, and steps that spread a penalty, stay sparse.
+    private let hidesRows: Bool
+
+    init(_ problem: any MinibatchProblem, hidesRows: Bool = true) {
+        self.problem = problem
+        self.hidesRows = hidesRows
+    }
 
     var capabilities: ProblemCapabilities {
         var own = problem.capabilities
         own.inPlace = GradientProblem(problem)
         own.linear = nil
-        own.sparseRows = nil
-        own.listedRows = nil
+        if hidesRows { own.sparseRows = nil }
+        own.listedRows = own.listedRows.map(LongRows.init)
         return own
     }
 
@@ -78,12 +97,9 @@ struct WithDenseSteps: MinibatchProblem {
     @discardableResult private func compare(_ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions)
         throws -> [[Float]]
     {
-        // With dense steps, only some collectives leave out zeros, so the two runs could choose different ones.
-        var options = options
-        if options.clock.kind.isVirtual {
-            options.exchange.collective = options.exchange.collective ?? "ring-allreduce"
-        }
-        let runs = try [problem, WithDenseSteps(problem)].map { try trainingRun($0, workers: workers, options) }
+        let facts = options.algorithm.facts
+        let dense = WithDenseSteps(problem, hidesRows: !facts.stepsAlongSum && !facts.canUse(.codec))
+        let runs = try [problem, dense].map { try trainingRun($0, workers: workers, options) }
         let results = try runs.map { try $0.run() }
         let note: Comment = "\(options.algorithm), N = \(workers)"
         #expect(runs.map(\.computesSparseGradients) == [true, false], note)
@@ -199,7 +215,7 @@ struct WithDenseSteps: MinibatchProblem {
     }
 
     @Test(arguments: ["asgd", "dc-asgd", "rennala-sgd", "ringmaster-asgd", "delayed-sgd"], [2, 3])
-    func `servers give the bits and modelled times of dense gradients`(algorithm: String, classes: Int) throws {
+    func `servers give the model and modelled times of dense gradients`(algorithm: String, classes: Int) throws {
         let rows = try skewedRows(96, features: 3_000, classes: classes)
         let problem: any MinibatchProblem =
             classes == 2
@@ -209,10 +225,6 @@ struct WithDenseSteps: MinibatchProblem {
             options.batchSize = batchSize
             let workers = algorithm == "delayed-sgd" ? 1 : 3
             try compare(problem, workers: workers, options)
-            let models = try [problem, WithDenseSteps(problem)].map {
-                try trainingRun($0, workers: workers, options).run()
-            }
-            #expect(models[0].parameters == models[1].parameters)
         }
     }
 
@@ -242,10 +254,81 @@ struct WithDenseSteps: MinibatchProblem {
         #expect(models[0] == models[1])
     }
 
-    @Test func `delayed lists with a small penalty give nearly the dense model`() throws {
-        let rows = try skewedRows(48, features: 1 << 18)
-        let options = try options("delayed-sgd:law=uniform:0-3", clock: "native")
-        try compare(LinearProblem(objective: LinearObjective(l2: 2e-5), train: rows), workers: 1, options)
+    @Test(arguments: ["weight decay", "importance"]) func `delayed lists give the dense model`(option: String) throws {
+        var options = try options("delayed-sgd:law=uniform:0-3", clock: "native")
+        if option == "weight decay" {
+            options.stepRule.weightDecay = 0.05
+        } else {
+            options.order = .withReplacement
+            options.orderVariant = .importance
+        }
+        try compare(problem(), workers: 1, options)
+    }
+
+    @Test(
+        arguments: ["nonzeros", "top-k:k=5", "top-k:k=400", "nonzeros+bf16", "top-k:k=9+bf16"],
+        ["multi-server", "parameter-server", "ring-allreduce", "natural"])
+    func `codecs that read lists send the messages of dense vectors`(codec: String, collective: String) throws {
+        for (kind, workers, hasFeedback) in [("linear", 1, true), ("linear", 3, false), ("wide", 3, true)] {
+            let rows = try skewedRows(96, features: 60_000, classes: kind == "linear" ? 2 : 3)
+            let problem: any MinibatchProblem =
+                kind == "linear"
+                ? LinearProblem(objective: LinearObjective(), train: rows) : try SoftmaxProblem(train: rows)
+            var options = try options("csgd", clock: "virtual", collective: collective)
+            options.batchSize = 1
+            options.stepSize = StepSize(0.25, decay: 0.5)
+            options.epochs = 2
+            options.exchange.codec = try CodecConfiguration(parsing: codec)
+            options.exchange.hasErrorFeedback = hasFeedback
+            options.exchange.allowsBias = !hasFeedback
+            let runs = try [problem, WithDenseSteps(problem)].map { try trainingRun($0, workers: workers, options) }
+            let results = try runs.map { try $0.run() }
+            #expect(runs.map(\.computesSparseGradients) == [true, false])
+            let losses = results.map { $0.record.points.last!.loss! }
+            #expect(abs(losses[0] - losses[1]) < 0.01 && losses[0] < results[0].record.points[0].loss!)
+            // Ties and coarse rounding would turn a difference in the last bit of a gradient into a large one.
+            if codec == "nonzeros" { expectClose(results[0].parameters, results[1].parameters, "\(kind)") }
+            if codec.hasPrefix("top-k") {
+                #expect(results[0].record.points.last?.seconds == results[1].record.points.last?.seconds)
+            }
+        }
+    }
+
+    @Test(arguments: [nil, "ring-allreduce", "recursive-doubling", "halving-doubling", "tree-allreduce"] as [String?])
+    func `a penalty, an optimizer and unused features do not change what is sent`(collective: String?) throws {
+        func bytes(features: Int = 6_000, l2: Double = 0, _ change: (inout TrainingOptions) -> Void = { _ in }) throws
+            -> Double
+        {
+            let rows = try SparseDataset(
+                featureCount: features,
+                rows: (0..<96).map { row in
+                    (row % 3 == 0 ? 1 : -1, (0..<20).map { (UInt32(300 * $0 + row * ($0 + 1) % 300), Float(1)) })
+                })
+            var options = try options("gradient-aggregation", clock: "virtual", collective: collective)
+            options.batchSize = 6
+            change(&options)
+            let problem = LinearProblem(objective: LinearObjective(l2: l2), train: rows)
+            return try #require(trainingRun(problem, workers: 8, options).run().record.exchange?.bytesPerIteration)
+        }
+        let plain = try bytes()
+        #expect(try bytes(l2: 0.01) == plain)
+        #expect(try bytes(l2: 0.01) { $0.stepRule.momentum = 0.9 } == plain)
+        // The larger model takes sparse steps. Its chunks divide the rows differently.
+        if collective == "recursive-doubling" { #expect(try bytes(features: 60_000) == plain) }
+        #expect(try bytes { $0.exchange.sendsZeros = true } > 2 * plain)
+    }
+
+    @Test(arguments: ["gradient-aggregation", "global-replica"], ["penalty", "softmax", "network"])
+    func `a penalty after the sum gives the model of a penalty in each gradient`(algorithm: String, kind: String) throws
+    {
+        let problem =
+            kind == "network" ? try sparseNetwork(rows: 96, features: 3_000, hidden: [4], l2: 0.05) : try problem(kind)
+        var options = try options(algorithm, clock: "virtual")
+        options.stepRule.momentum = 0.5
+        let runs = try [problem, WithDenseSteps(problem)].map { try trainingRun($0, workers: 3, options) }
+        let penalties = runs.map { ($0.runner as! RankRunner).group.local.plan.penaltyAfterSum }
+        #expect(penalties == [0.05, 0])
+        expectClose(try runs[0].run().parameters, try runs[1].run().parameters, "\(kind)")
     }
 }
 
@@ -253,7 +336,6 @@ extension TrainingRun {
     /// Whether no rank has computed a dense gradient, or would do so.
     var computesSparseGradients: Bool {
         let plan = (runner as! RankRunner).group.local.plan
-        if case .vectors? = plan.store { return plan.listedRows != nil }
-        return plan.listedRows != nil || plan.store != nil
+        return plan.takesSparseSteps
     }
 }

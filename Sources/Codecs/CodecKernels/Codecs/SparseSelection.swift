@@ -1,14 +1,15 @@
 // Stores elements that were chosen from a vector, and writes received elements into a vector. Only one thread at a time
 // uses an instance.
 
+package import Kernels
 package import Platform
 
 /// Chosen elements of a vector of `count` floats: their values and places, in order.
 ///
 /// A "place" is a 16-bit index within a block of 65,536 elements, so it takes two bytes however long the vector is.
-@safe package struct SparseSelection: ~Copyable {
+@usableFromInline @safe package struct SparseSelection: ~Copyable {
     /// The number of elements in a block.
-    package static let block = 1 << 16
+    @inlinable package static var block: Int { 1 << 16 }
 
     package let count: Int
     /// The largest number of elements that can be chosen.
@@ -37,7 +38,7 @@ package import Platform
     package var values: UnsafeMutablePointer<Float> { unsafe floats.pointer }
 
     /// The number of blocks in a vector.
-    package static func blockCount(of count: Int) -> Int { (count + block - 1) / block }
+    @inlinable package static func blockCount(of count: Int) -> Int { (count + block - 1) / block }
 
     /// The range of vector indices that a block covers.
     func range(ofBlock index: Int) -> Range<Int> { index * Self.block..<min(count, (index + 1) * Self.block) }
@@ -51,6 +52,23 @@ package import Platform
         let countBytes = 4 * keptOfBlock.count
         unsafe bytes.copyMemory(from: keptOfBlock.pointer, byteCount: countBytes)
         unsafe (bytes + countBytes).copyMemory(from: places.pointer, byteCount: 2 * kept)
+    }
+
+    /// Writes the places of a list's entries, whose indices ascend, for a vector of `count` floats.
+    package static func writePlaces(of list: SparseEntries, count: Int, to bytes: UnsafeMutableRawPointer) {
+        let pairs = unsafe list.pairs
+        let places = unsafe bytes + 4 * blockCount(of: count)
+        var i = 0
+        for block in 0..<blockCount(of: count) {
+            let first = i
+            let end = (block &+ 1) &* Self.block
+            while i < pairs.count, unsafe pairs[i].index < end {
+                let place = unsafe UInt16(truncatingIfNeeded: pairs[i].index)
+                unsafe places.storeBytes(of: place, toByteOffset: 2 &* i, as: UInt16.self)
+                i &+= 1
+            }
+            unsafe bytes.storeBytes(of: UInt32(i &- first), toByteOffset: 4 &* block, as: UInt32.self)
+        }
     }
 
     // MARK: Received places
@@ -89,7 +107,7 @@ package import Platform
         return nil
     }
 
-    @inline(__always) private static func place(_ places: UnsafeRawPointer, _ i: Int) -> UInt16 {
+    @inlinable @inline(__always) static func place(_ places: UnsafeRawPointer, _ i: Int) -> UInt16 {
         unsafe places.loadUnaligned(fromByteOffset: 2 &* i, as: UInt16.self)
     }
 
@@ -101,18 +119,26 @@ package import Platform
         places bytes: UnsafeRawPointer, values: UnsafeRawPointer, count: Int, adding: Bool, scale: Float,
         into y: UnsafeMutablePointer<Float>
     ) -> Bool {
+        unsafe forEachElement(places: bytes, values: values, count: count) { index, value in
+            unsafe y[index] = adding ? y[index] + scale * value : value
+        }
+    }
+
+    /// Calls `body` with each received index and its value. Returns whether all values are finite.
+    @inlinable @inline(__always) package static func forEachElement(
+        places bytes: UnsafeRawPointer, values: UnsafeRawPointer, count: Int, _ body: (Int, Float) -> Void
+    ) -> Bool {
         var places = unsafe bytes + 4 * blockCount(of: count)
         var from = unsafe values
         // Stays 0 while all values are finite: infinity * 0 and NaN * 0 are NaN.
         var zeroIfFinite: Float = 0
         for block in 0..<blockCount(of: count) {
             let keptInBlock = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))
-            let target = unsafe y + block * Self.block
+            let first = block * Self.block
             for i in 0..<keptInBlock {
                 let value = unsafe from.loadUnaligned(fromByteOffset: 4 &* i, as: Float.self)
                 zeroIfFinite += value * 0
-                let place = unsafe Int(place(places, i))
-                unsafe target[place] = adding ? target[place] + scale * value : value
+                unsafe body(first &+ Int(place(places, i)), value)
             }
             unsafe places += 2 * keptInBlock
             unsafe from += 4 * keptInBlock

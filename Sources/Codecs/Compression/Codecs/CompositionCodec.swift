@@ -14,7 +14,7 @@ internal import Platform
 /// Encoded form: `CodecHeader` (setting: the first codec's number, plus 256 times the second's), the first codec's
 /// header and the positions of the kept elements, then the second codec's message, whose header has the number of
 /// elements. The second codec uses a different random seed.
-package final class CompositionCodec: Codec {
+package final class CompositionCodec: KeepsElements {
     /// A composition has no name of its own, and its size and bounds follow from those of its two codecs.
     static let facts = CodecFacts(
         name: "composition", number: 15,
@@ -23,7 +23,7 @@ package final class CompositionCodec: Codec {
         forms: [], examples: ["top-k:fraction=0.01+quantize:bits=8"])
 
     package let count: Int
-    private let first: any Sparsifier
+    let first: any Sparsifier
     private let second: any Codec
     private let header: CodecHeader
     /// The composition's header and the first codec's header.
@@ -89,6 +89,15 @@ package final class CompositionCodec: Codec {
         -> Int
     {
         try check(vector, bytes)
+        return try unsafe encode(draw: draw, into: &bytes) { places throws(CodecError) in
+            try unsafe first.selectFinite(vector, draw: draw, places: places)
+        }
+    }
+
+    func encode(
+        draw: CodecDraw, into bytes: inout MutableRawSpan,
+        select: (_ places: UnsafeMutableRawPointer) throws(CodecError) -> Int
+    ) throws(CodecError) -> Int {
         header.write(into: &bytes)
         var secondDraw = draw
         // A scrambled seed keeps the second codec's random numbers independent of the first codec's.
@@ -98,7 +107,7 @@ package final class CompositionCodec: Codec {
             var firstHeaderSpace = unsafe MutableRawSpan(
                 _unsafeStart: start + CodecHeader.byteCount, byteCount: CodecHeader.byteCount)
             first.header.write(into: &firstHeaderSpace)
-            let kept = try unsafe first.selectFinite(vector, draw: draw, places: start + Self.headerBytes)
+            let kept = try unsafe select(start + Self.headerBytes)
             resizeSecond(to: kept)
             let secondOffset = Self.headerBytes + first.placeBytes(kept: kept)
             var secondMessage = unsafe MutableRawSpan(
@@ -134,6 +143,10 @@ package final class CompositionCodec: Codec {
         throws(CodecError)
     {
         try check(vector)
+        try unsafe first.write(keptElements(of: bytes), adding: adding, scale: scale, into: &vector)
+    }
+
+    func keptElements(of bytes: RawSpan) throws(CodecError) -> KeptElements {
         try header.check(bytes)
         try first.header.check(bytes.extracting(CodecHeader.byteCount..<bytes.byteCount))
         let listedCount = try unsafe bytes.withUnsafeBytes { (bytes) throws(CodecError) -> Int? in
@@ -150,8 +163,7 @@ package final class CompositionCodec: Codec {
         var values = unsafe MutableSpan(_unsafeStart: first.keptValues, count: kept)
         try second.decode(secondMessage, into: &values)
         let places = unsafe bytes.withUnsafeBytes { unsafe $0.baseAddress! + Self.headerBytes }
-        try unsafe first.writeKept(
-            places: places, values: first.keptValues, kept: kept, adding: adding, scale: scale, into: &vector)
+        return unsafe KeptElements(places: places, values: first.keptValues, count: kept)
     }
 
     private func resizeSecond(to kept: Int) {

@@ -48,7 +48,7 @@ package final class NonzerosCodec: PlaceListSparsifier {
 
     /// The largest number of nonzeros for which the sparse form is shorter than the dense form. Negative if the sparse
     /// form is never shorter.
-    private static func mostNonzerosWhenSparse(count: Int) -> Int {
+    static func mostNonzerosWhenSparse(count: Int) -> Int {
         // The largest k with 4 b + 6 k < 4 d is ceil((4 d - 4 b) / 6) - 1. For no elements, `placeBytes` is 4 b.
         (4 * count - SparseSelection.placeBytes(count: count, kept: 0) + 5) / 6 - 1
     }
@@ -83,7 +83,7 @@ package final class NonzerosCodec: PlaceListSparsifier {
     }
 
     /// Whether a message has the sparse form. Throws if such a message is not shorter than the dense form.
-    private func isSparse(_ bytes: RawSpan) throws(CodecError) -> Bool {
+    func isSparse(_ bytes: RawSpan) throws(CodecError) -> Bool {
         // The header's setting, in bytes 2 and 3, is 1 for the dense form.
         if bytes.byteCount >= CodecHeader.byteCount, bytes.littleEndian(at: 2, as: UInt16.self) == 1 { return false }
         guard bytes.byteCount < maximumEncodedBytes else {

@@ -1,7 +1,7 @@
 // Stores the residuals of one rank, one for each vector that it compresses in an iteration. Only one thread at a time
 // uses an instance.
 
-internal import Kernels
+package import Kernels
 package import Platform
 
 /// A codec for error feedback, together with its `FusedFeedbackCodec` interface if it has one.
@@ -33,6 +33,8 @@ package final class FeedbackMemory {
     private var previousStepSize: Double?
     /// gamma_(t-1) / gamma_t.
     private var residualScale: Float = 1
+    /// The residuals of the sites, if they encode lists.
+    private var lists: (residuals: [ListResidual], scratch: ListResidual.Scratch)?
 
     /// Starts with residuals of zero. `floatCounts` has the length of each (`FeedbackCodec.floatCount`). Throws if
     /// there is not enough memory.
@@ -85,6 +87,20 @@ package final class FeedbackMemory {
         }
     }
 
+    /// The same for a gradient that is a list: see `ListCodec`. Either all calls pass lists, or none does.
+    package func encode(
+        _ gradient: SparseEntries, from first: Int, at site: Int, by codec: ListCodec, draw: CodecDraw,
+        into bytes: inout MutableRawSpan
+    ) throws(CodecError) -> Int {
+        if lists == nil {
+            let residuals = starts.dropLast().map { unsafe ListResidual(in: memory.pointer + $0) }
+            let longest = zip(starts.dropFirst(), starts).map(-).max()!
+            lists = (residuals, ListResidual.Scratch(floats: longest))
+        }
+        return try unsafe lists!.residuals[site].encode(
+            gradient, from: first, factor: residualScale, by: codec, draw: draw, into: &bytes, lists!.scratch)
+    }
+
     /// Lets `encode` change the feedback buffer of one site. It gets the buffer and gamma_(t-1) / gamma_t, and returns
     /// the number of bytes that it has written. If it throws, the residual of the site becomes zero.
     package func update(
@@ -106,6 +122,7 @@ package final class FeedbackMemory {
         at site: Int, by codec: FeedbackCodec, _ body: (Span<Float>) throws -> Result
     ) rethrows -> Result {
         let (start, count) = unsafe floats(of: site, codec)
+        lists?.residuals[site].settle()
         if let fused = codec.fused {
             var whole = unsafe MutableSpan(_unsafeStart: start, count: count)
             // A fused codec may store the residual in a form of its own. `settle` converts it to plain floats.
@@ -118,6 +135,7 @@ package final class FeedbackMemory {
     func reset() {
         unsafe memory.pointer.update(repeating: 0, count: memory.count)
         previousStepSize = nil
+        lists = nil
     }
 
     private func floats(of site: Int, _ codec: FeedbackCodec) -> (start: UnsafeMutablePointer<Float>, count: Int) {

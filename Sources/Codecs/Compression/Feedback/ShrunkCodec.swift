@@ -4,8 +4,8 @@ internal import Platform
 
 /// Sends Q(factor v) for a vector v. The messages are those of Q, so receivers need not know the factor.
 final class ShrunkCodec: Codec {
-    private let codec: any Codec
-    private let factor: Float
+    let codec: any Codec
+    let factor: Float
     private let shrunk: PageBuffer<Float>
 
     init(_ codec: any Codec, by factor: Float) throws(InputError) {

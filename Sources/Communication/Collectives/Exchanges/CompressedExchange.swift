@@ -62,6 +62,9 @@ extension CodecConfiguration {
 
     package var hasHalfFloats: Bool { sampleCodec is HalfCodec }
 
+    /// Whether the codec can encode and decode without a pass over the vector.
+    package var readsLists: Bool { sampleCodec.flatMap(ListCodec.init) != nil }
+
     /// Whether a message leaves out most coordinates, or gives them all the same magnitude. Adam and its relatives lose
     /// much of a step's gain with such a codec, however small its error is.
     package var hampersAdam: Bool {

@@ -69,7 +69,8 @@ struct SparsePayload: ExactPayload {
     private func chargedBytes(_ elements: Int, nonzeros: @autoclosure () -> Int) -> Int {
         switch sum.price {
         case .dense: 4 * elements
-        case .nonzeros, .list: NonzerosCodec.encodedBytes(count: elements, nonzeros: nonzeros())
+        case .nonzeros: NonzerosCodec.encodedBytes(count: elements, nonzeros: nonzeros())
+        case .list: bytesAsListIfShorter(elements, nonzeros: nonzeros())
         }
     }
 }

@@ -15,7 +15,7 @@ package import Messaging
         case dense
         /// The size under the codec `nonzeros`. The messages are counted in this average's statistics.
         case nonzeros(CompressedAverage)
-        /// The same size, in a collective that cannot run codecs.
+        /// The smaller of these two sizes, in a collective that cannot run codecs.
         case list
     }
 

@@ -30,6 +30,10 @@ package struct RunNeeds: Sendable {
     package private(set) var isInPlace = false
     /// Whether each step of a rank passes over all parameters, although the rows are sparse.
     package private(set) var hasDenseSteps = false
+    /// Whether sparse gradients that wait spread an L2 penalty over their rows.
+    package private(set) var spreadsPenalty = false
+    /// Whether a modelled clock charges for lists because of a penalty after the sum, or without the codec `nonzeros`.
+    package private(set) var pricesFurtherLists = false
     /// Whether a `RunExplainer` can repeat this run.
     package let mayBeRepeated: Bool
     /// Whether a twin, which repeats the run's updates without staleness, can follow this run.
@@ -71,6 +75,9 @@ package struct RunNeeds: Sendable {
             collective = rankPlan.exchange.name
             coding = rankPlan.exchange.coding
             hasDenseSteps = problem.hasSparseGradients && parts.passesPerStep > 0
+            spreadsPenalty = rankPlan.sparseRows?.hasSparseGradients == false
+            let hasFurtherLists = rankPlan.exchange.sendsLists || parts.run.penaltyAfterSum > 0
+            pricesFurtherLists = parts.run.hasPorts && parts.run.omitsZeros && hasFurtherLists
             resolved[.collective] = rankPlan.exchange.chosenCollective
             resolved[.codecTime] = options.clock.canonical(parts.run.codecTime(of: rankPlan.exchange.coding?.codec))
             rankThreads = options.clock.kind.isVirtual ? nil : ranks

@@ -31,11 +31,7 @@ extension RunParts {
             let rule = run.options.stepRule
             return rule.needsOptimizer && !rule.hasSparseOptimizer ? 1 : 0
         }
-        let takesSparseSteps = plan.listedRows != nil
-        if takesSparseSteps { return 0 }
-        switch plan.store {
-        case .derivatives, .coordinates: return 0
-        case .vectors, nil: return plan.exchange.coding == nil ? 1 : 3
-        }
+        if plan.takesSparseSteps { return 0 }
+        return plan.exchange.coding == nil ? 1 : 3
     }
 }

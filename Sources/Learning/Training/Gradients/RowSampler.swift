@@ -27,7 +27,7 @@ public import Platform
     public private(set) var chosen: [Int] = []
     /// The minibatch in `chosen`. Its step is -1 before the first call.
     private(set) var minibatch: MinibatchName
-    private let batchSize: Int
+    let batchSize: Int
     /// Whether a pass begins at a random row, which the schedule chooses. Every row is then equally likely to be the
     /// first. Otherwise a pass begins with its first block.
     private let beginsAnywhere: Bool
@@ -128,23 +128,43 @@ public import Platform
     /// Chooses the next B rows.
     public func advance() {
         if chosen.isEmpty { chosen.append(contentsOf: repeatElement(0, count: batchSize)) }
+        unsafe chosen.withUnsafeMutableBufferPointer { unsafe advance(into: $0.baseAddress!) }
+    }
+
+    /// Like `advance()`, but writes the B rows to `rows` instead of `chosen`.
+    @inline(__always) func advance(into rows: UnsafeMutablePointer<Int>) {
         if dropsLast && rowsLeft < batchSize { rowsLeft = 0 }
         minibatch.step += 1
-        if advanceByScatteredRows() { return }
-        for i in chosen.indices { chosen[i] = nextRow() }
+        if hasScatteredRows, unsafe advanceByScatteredRows(into: rows) { return }
+        var filled = 0
+        while filled < batchSize {
+            unsafe rows[filled] = nextRow()
+            filled &+= 1
+            guard filled < batchSize, assignedRows == nil else { continue }
+            // The rest of the block needs no checks.
+            let first = restOfBlock.lowerBound
+            let count = min(batchSize &- filled, restOfBlock.count, rowsLeft)
+            for i in 0..<count { unsafe rows[filled &+ i] = first &+ i }
+            restOfBlock = first &+ count..<restOfBlock.upperBound
+            rowsLeft &-= count
+            filled &+= count
+        }
     }
+
+    /// Whether the next rows are blocks of their own.
+    @inline(__always) private var hasScatteredRows: Bool { restOfBlock.isEmpty && schedule.blockLength == 1 }
 
     /// The fast path for blocks of one row. Returns false if it does not apply, as near the end of a pass. Prefetches
     /// the rows of a later minibatch, and the offsets of still later ones, because the processor cannot predict them.
-    private func advanceByScatteredRows() -> Bool {
-        let count = chosen.count
+    private func advanceByScatteredRows(into chosen: UnsafeMutablePointer<Int>) -> Bool {
+        let count = batchSize
         let rowsAhead = max(8, count)
         let rowsNeeded = count &+ 2 &* rowsAhead
-        guard schedule.blockLength == 1, assignedRows == nil, restOfBlock.isEmpty, rowsLeft > rowsNeeded,
+        guard assignedRows == nil, rowsLeft > rowsNeeded,
             block &+ rowsNeeded < schedule.blockCount
         else { return false }
         let next = unsafe schedule.starts + (block &+ 1)
-        for i in 0..<count { chosen[i] = unsafe Int(next[i]) }
+        for i in 0..<count { unsafe chosen[i] = Int(next[i]) }
         block &+= count
         rowsLeft &-= count
         // Of a large minibatch, the first rows would leave the cache before their turn.

@@ -43,10 +43,6 @@ struct Adagrad: CoordinateRule {
         unsafe convertEach(gradient, state)
     }
 
-    @inline(never) func descend(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer) {
-        unsafe descendEach(along: gradient, write, state)
-    }
-
     @inline(__always)
     func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: ParameterPointer) -> Place.Floats {
         let sum = unsafe place.load(state).addingProduct(g, g)

@@ -56,10 +56,6 @@ struct AdamRule: CoordinateRule {
         unsafe convertEach(gradient, state)
     }
 
-    @inline(never) func descend(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer) {
-        unsafe descendEach(along: gradient, write, state)
-    }
-
     @inline(__always)
     func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: ParameterPointer) -> Place.Floats {
         // The state interleaves groups of eight m and eight v.

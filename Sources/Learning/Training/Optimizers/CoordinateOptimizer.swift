@@ -10,11 +10,12 @@ internal import Platform
 ///
 /// For a list, it only replaces the gradient by a direction. The caller then takes a plain step along that, in its own
 /// way: under a lock, atomically, or with a journal. A run is a range of adjacent parameters.
-@safe final class CoordinateOptimizer: SavableOptimizer, GradientConverter {
+@safe final class CoordinateOptimizer: SavableOptimizer {
     /// A dense step works on this many floats at a time, which stay in the first-level cache.
     private static let blockLength = 256
 
     private(set) var rule: any CoordinateRule
+    /// With n floats per parameter, those of parameter j are in the cache line of `state[n * j]`.
     let state: SharedParameters
     /// The address of `state`. Passing the object would change a reference count that workers share.
     private let stateAddress: ParameterPointer
@@ -92,6 +93,7 @@ internal import Platform
         steps += workers
     }
 
+    /// Replaces the whole gradient of one step by the direction of that step, and updates the state.
     func convert(_ gradient: GradientRuns) {
         beginStep()
         unsafe rule.convert(gradient, stateAddress)
@@ -108,11 +110,6 @@ internal import Platform
             unsafe rule.convert(GradientRuns(runs: runs, values: values, isDense: isDense), stateAddress)
         }
         if decay.decoupled != 0 { unsafe addScaled(into: values, x!, scale: decay.decoupled, count: run.count) }
-    }
-
-    /// Takes the part of the current step that belongs to `gradient`, straight on the model. Needs a weight decay of 0.
-    func descend(along gradient: OuterProduct, _ write: ModelWrite) {
-        unsafe rule.descend(along: gradient, write, stateAddress)
     }
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {

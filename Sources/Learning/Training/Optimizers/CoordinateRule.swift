@@ -23,20 +23,6 @@ protocol CoordinateRule: Sendable {
     /// Replaces the gradient by the direction. Implement it with `convertEach`, and mark it `@inline(never)`:
     /// within a protocol witness, the compiler makes a call for every root and every vector access.
     func convert(_ gradient: GradientRuns, _ state: ParameterPointer)
-    /// Writes each direction to the model at once. Implement it in the same way, with `descendEach`.
-    func descend(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer)
-}
-
-/// The write model += `factor` direction + `constant`. The constant is only used by the pass that counts lost writes.
-@unsafe struct ModelWrite {
-    let model: ParameterPointer
-    let factor: Float
-    var constant: Float = 0
-
-    @inline(__always) func add<Place: Lanes>(_ direction: Place.Floats, at place: Place) {
-        let x: Place.Floats = unsafe place.load(model) + constant
-        unsafe place.store(x.addingProduct(factor, direction), model)
-    }
 }
 
 /// What a 0 in a dense gradient does to its coordinate. A list steps all of its coordinates, whatever their values.
@@ -76,27 +62,6 @@ extension CoordinateRule {
             unsafe rule.convert(values, of: run, state, zeros)
             unsafe values += run.count
             i &+= 1
-        }
-    }
-
-    /// The loop of `descend`, over the nonzeros of the row.
-    @inline(__always) func descendEach(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer) {
-        let rule = self
-        let row = unsafe gradient.row
-        let width = unsafe gradient.width
-        let first = unsafe gradient.first
-        let later = unsafe gradient.later
-        let factors = unsafe gradient.factors
-        for i in unsafe 0..<row.count {
-            if let later = unsafe later { unsafe prefetchWeights(state, of: later[i], classes: stateCount &* width) }
-            let run = unsafe ParameterRun(first: first &+ Int(row.indices[i]) &* width, count: width)
-            let value = unsafe gradient.scale * row.values[i]
-            forEachGroup(of: run) { k, place in
-                let g = unsafe value * loadEight(shared: atomics(UnsafeMutablePointer(mutating: factors + k)))
-                unsafe write.add(rule.direction(of: g, at: place, state), at: place)
-            } rest: { k, place in
-                unsafe write.add(rule.direction(of: SIMD2(repeating: value * factors[k]), at: place, state), at: place)
-            }
         }
     }
 

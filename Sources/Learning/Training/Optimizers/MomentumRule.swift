@@ -26,11 +26,6 @@ struct MomentumRule: CoordinateRule {
         unsafe convertEach(gradient, state)
     }
 
-    /// Takes the step directly in the model.
-    @inline(never) func descend(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer) {
-        unsafe descendEach(along: gradient, write, state)
-    }
-
     /// Updates the velocity at the coordinates `place`, and returns the direction of the step there.
     @inline(__always)
     func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: ParameterPointer) -> Place.Floats {

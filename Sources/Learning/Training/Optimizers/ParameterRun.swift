@@ -7,6 +7,12 @@ struct ParameterRun: BitwiseCopyable {
     var first: Int
     var count: Int
 
+    /// The part of the run that lies in `range`, which may be empty.
+    @inline(__always) func clamped(to range: Range<Int>) -> ParameterRun {
+        let start = max(first, range.lowerBound)
+        return ParameterRun(first: start, count: max(0, min(first &+ count, range.upperBound) &- start))
+    }
+
     /// Prefetches the run in a vector with `floatsEach` floats for each parameter.
     @inline(__always) func prefetch(in vector: UnsafeRawPointer, floatsEach: Int = 1) {
         let bytesPerParameter = MemoryLayout<Float>.size &* floatsEach

@@ -62,7 +62,7 @@ extension GradientComparing {
         period = Self.period(updates: run.problem.rowCount / batchSize, workers: workers, mostSamples: most)
         atRead = try SharedParameters(count: d)
         atWrite = try SharedParameters(count: d)
-        runs = try PageBuffer(count: sparse?.largestRow.runs ?? 0)
+        runs = try PageBuffer(count: sparse?.mostRunsPerRow ?? 0)
         scratch = try PageBuffer(count: sparse?.gradientScratchCount ?? 0)
     }
 
@@ -147,20 +147,6 @@ extension GradientComparing {
     func compare(_ rows: UnsafeBufferPointer<Int>, read: UnsafePointer<Float>, write: UnsafePointer<Float>) {
         unsafe compare(rows) { atRead, atWrite in
             unsafe addGradient(of: rows, at: read, to: atRead)
-            unsafe addGradient(of: rows, at: write, to: atWrite)
-        }
-    }
-
-    /// Adds a sample, given the derivative of each row's loss at the read, and the model at the write.
-    func compare(
-        _ rows: UnsafeBufferPointer<Int>, derivatives: UnsafePointer<Float>, of problem: LinearProblem,
-        write: UnsafePointer<Float>
-    ) {
-        unsafe compare(rows) { atRead, atWrite in
-            let step = unsafe problem.step(on: atRead.pointer)
-            for i in 0..<rows.count {
-                unsafe step.apply(rows[i], derivative: derivatives[i], stepSize: -1 / Float(rows.count))
-            }
             unsafe addGradient(of: rows, at: write, to: atWrite)
         }
     }

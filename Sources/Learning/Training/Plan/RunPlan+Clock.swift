@@ -6,6 +6,9 @@ extension RunPlan {
     /// Whether the servers' vectors (windows) lie behind locks in shared memory. Otherwise each server is a rank.
     var hasLockedWindows: Bool { !options.clock.sendsMessages }
 
+    /// Whether a push to a server also reads the model for the worker's next gradient.
+    var readsWhilePushing: Bool { hasLockedWindows && options.replay == nil }
+
     /// Whether mailboxes hold copies of the messages in flight.
     var hasMailboxes: Bool { !options.clock.kind.isVirtual }
 

@@ -5,12 +5,15 @@ internal import Platform
 
 extension RunPlan {
     /// Creates one worker's buffers for gradients of up to `batchSize` rows. The memory count grows by at least the
-    /// bytes that the problem declares for these buffers.
-    func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+    /// bytes that the problem declares for these buffers. With `isBeforePenalty`, they leave out `penaltyAfterSum`.
+    func makeGradients(batchSize: Int, isBeforePenalty: Bool = false) throws(InputError) -> any MinibatchGradients {
         // The limit keeps the conversion to `Int` from overflowing.
         let stated = Int(min(0x1p60, problem.gradientBytes(batchSize: batchSize)))
-        var gradients = try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
-            try problem.makeGradients(batchSize: batchSize)
+        var gradients = try MemoryCount.counting(atLeast: stated) { () throws(InputError) -> any MinibatchGradients in
+            guard isBeforePenalty, let rows = capabilities.listedRows else {
+                return try problem.makeGradients(batchSize: batchSize)
+            }
+            return try GradientsBeforePenalty(of: rows, batchSize: batchSize)
         }
         if options.stepRule.optimizer.isLazy, let sparse = capabilities.sparseRows {
             gradients = try MarkedGradients(gradients, of: sparse)

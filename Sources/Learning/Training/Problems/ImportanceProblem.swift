@@ -98,16 +98,12 @@ private struct WeightedLists: ListsGradients {
     let weights: [Float]
 
     var listShape: GradientListShape { rows.listShape }
+    var storedRows: SparseDataset? { rows.storedRows }
 
-    func listGradient(
-        of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
-        _ scratch: UnsafeMutablePointer<Float>
-    ) -> Bool {
-        unsafe weights.withUnsafeBufferPointer { weights in
-            var weighted = unsafe minibatch
-            unsafe weighted.weightOfRow = weights.baseAddress
-            return unsafe rows.listGradient(of: weighted, at: x, times: scale, into: list, scratch)
-        }
+    func makePass(_ setup: PassSetup) throws(InputError) -> any MinibatchPass {
+        var weighted = setup
+        weighted.weightOfRow = weights
+        return try rows.makePass(weighted)
     }
 }
 

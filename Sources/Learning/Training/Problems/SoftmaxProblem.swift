@@ -320,13 +320,3 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
         if let penalty = unsafe penalty { unsafe Kernels.prefetchWeights(penalty, rows.indices + start, count) }
     }
 }
-
-extension SoftmaxStep: TableStep {
-    var denseParameters: Range<Int> { features * classes..<(features + (objective.intercept ? 1 : 0)) * classes }
-
-    func gradient(of row: Int, _ derivatives: UnsafePointer<Float>, dense: UnsafeMutablePointer<Float>) -> OuterProduct
-    {
-        if objective.intercept { unsafe dense.update(from: derivatives, count: classes) }
-        return unsafe OuterProduct(row, of: rows, times: derivatives, width: classes, weightPrefetch)
-    }
-}

@@ -31,9 +31,9 @@ struct LinearReplay {
         guard let delays = options.attached.delays, let steps = options.steps, let first = options.stepSize.start,
             options.stepSize == StepSize(first, annealing: .linear()), options.order == .shuffled,
             options.stepRule.warmUpEpochs == 0, options.stepRule.warmUpSteps == 0,
-            !options.stepRule.needsOptimizer, let problem = run.capabilities.linear
+            !options.stepRule.needsOptimizer, options.stepRule.clipNorm == nil,
+            options.batchSize <= RunPlan.mostUnmergedRows, let problem = run.capabilities.linear, !problem.hasPenalty
         else { return nil }
-        if case .vectors = run.storeOfDelayedGradients { return nil }
         self.steps = steps
         self.run = run
         self.problem = problem

@@ -9,35 +9,17 @@ struct FreshUpdate {
     /// Returns whether the gradient was finite.
     let apply: (_ rank: Int, _ stepSize: Float) -> Bool
 
-    /// With one derivative for each row of a linear model.
-    init(of x: Vector, _ samplers: [RowSampler], _ problem: LinearProblem, _ run: RunPlan) throws(InputError) {
-        let whole = ModelServers().chunks(parameters: x.count)
-        let steps = try samplers.indices.map { rank throws(InputError) in
-            try SparseSteps(problem, run, samplers[rank], rank: rank, chunks: whole, pipelined: 1)
-        }
-        // The whole model is one chunk, number 0.
-        for worker in steps { worker.bind(to: x, chunk: 0) }
-        apply = { rank, stepSize in
-            let worker = steps[rank]
-            worker.chooseNext(samplers[rank])
-            worker.readNext(0)
-            let isFinite = worker.computeDerivatives()
-            worker.descend(stepSize, 0)
-            return isFinite
-        }
-    }
-
-    /// With sparse gradients. `make` creates a worker's store for one pending gradient, which is in slot 0.
+    /// With sparse gradients. `makeStepper` gets a worker's rank.
     init(
-        of x: Vector, _ samplers: [RowSampler], make: (RowSampler) throws(InputError) -> any PendingGradients
+        of x: Vector, _ samplers: [RowSampler], _ problem: any SparseRowProblem,
+        makeStepper: (Int) throws(InputError) -> SparseStepper
     ) throws(InputError) {
-        let gradients = try samplers.map(make)
-        let zeros = try Vector(count: x.count)
+        let steppers = try samplers.indices.map(makeStepper)
+        let gradient = problem.makeGradient()
         apply = { rank, stepSize in
-            let pending = gradients[rank]
-            pending.choose(samplers[rank], 0)
-            let isFinite = pending.compute(0, at: x, zeros)
-            pending.descend(x, stepSize, 0)
+            let stepper = steppers[rank]
+            let isFinite = stepper.compute(gradient, of: samplers[rank], at: x)
+            stepper.descend(x, along: gradient, stepSize)
             return isFinite
         }
     }

@@ -47,17 +47,13 @@ extension TwinnedByRanks {
 extension TwinnedByRanks where Self: GradientServerAlgorithm {
     /// The server's plain step. A correction for the delay has nothing to correct in a fresh gradient.
     func freshUpdate(of x: Vector, _ samplers: [RowSampler], _ ranks: RankPlan) throws(InputError) -> FreshUpdate {
-        // `store` is the form in which the algorithm keeps a gradient, and `plan` is its `RunPlan`.
-        switch store {
-        case .derivatives(let problem): return try FreshUpdate(of: x, samplers, problem, plan)
-        case .coordinates(let problem):
-            let optimizer = try plan.options.stepRule.makeSparseOptimizer(parameters: x.count)
-            return try FreshUpdate(of: x, samplers) { rows throws(InputError) in
-                try SparseGradients(problem, plan, rows, optimizer: optimizer)
-            }
-        case .vectors:
-            let optimizer = try ServerOptimizer(for: plan)
+        let optimizer = try ServerOptimizer(for: plan)
+        guard let sparseRows else {
             return try FreshUpdate(of: x, samplers, ranks) { optimizer.descend(x, along: $0, $1) }
+        }
+        return try FreshUpdate(of: x, samplers, sparseRows) { rank throws(InputError) in
+            try SparseStepper(
+                sparseRows, for: plan, rank: rank, access: .own, optimizer: optimizer.sparse, makesRuns: needsRuns)
         }
     }
 }

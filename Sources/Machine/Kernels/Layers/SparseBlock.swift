@@ -104,11 +104,21 @@ extension DenseLayers {
         }
     }
 
-    /// Runs both passes, with the weights `scale` times `table`. Returns false if a derivative is not finite.
-    package func pass(_ table: ParameterPointer, scale: Float = 1, _ dense: ParameterPointer) -> Bool {
+    /// Runs both passes. Returns false if a derivative is not finite.
+    package func pass(_ table: ParameterPointer, _ dense: ParameterPointer) -> Bool {
+        unsafe read(table, scale: 1, dense)
+        return unsafe pass(dense)
+    }
+
+    /// Computes the first layer's activations, with the weights `scale` times `table`. Nothing else reads the table.
+    package func read(_ table: ParameterPointer, scale: Float, _ dense: ParameterPointer) {
+        unsafe forEachBatch { unsafe layers.forwardTable(table, scale: scale, nonzeros + $0, $1, dense) }
+    }
+
+    /// Runs the rest of both passes, after `read`. Returns false if a derivative is not finite.
+    package func pass(_ dense: ParameterPointer) -> Bool {
         var isFinite = true
         unsafe forEachBatch { first, batch in
-            unsafe layers.forwardTable(table, scale: scale, nonzeros + first, batch, dense)
             if unsafe !layers.pass(batch, labels: labels + first, dense) { isFinite = false }
         }
         return isFinite

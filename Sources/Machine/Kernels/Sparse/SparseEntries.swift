@@ -28,6 +28,11 @@
         unsafe UnsafeRawBufferPointer(start: words, count: 4 &* count &* (width &+ 1))
     }
 
+    /// The entries, which must have the width 1.
+    package var pairs: UnsafeBufferPointer<Pair> {
+        unsafe UnsafeBufferPointer(start: UnsafeRawPointer(words).assumingMemoryBound(to: Pair.self), count: count)
+    }
+
     @inlinable @inline(__always) package func index(_ entry: Int) -> UInt32 { unsafe words[entry &* (width &+ 1)] }
 
     @inlinable @inline(__always) package func firstValue(_ entry: Int) -> Float {

@@ -76,11 +76,12 @@ internal import Glibc
         }
     }
 
-    /// Appends one entry. This list must have the width 1.
-    package func append(_ value: Float, at index: Int) {
-        let pair = Pair(index: UInt32(truncatingIfNeeded: index), value: value)
-        unsafe UnsafeMutableRawPointer(extend(by: 1)).storeBytes(of: pair, as: Pair.self)
+    /// Appends `count` entries, which the caller must write. This list must have the width 1.
+    package func appendPairs(_ count: Int) -> UnsafeMutablePointer<Pair> {
+        unsafe UnsafeMutableRawPointer(extend(by: count)).assumingMemoryBound(to: Pair.self)
     }
+
+    package func removeLast(_ entries: Int) { count &-= entries }
 
     /// Appends the outer product of a sparse row and `width` factors. The entry of feature j has the index j * `width`.
     package func appendProducts(
@@ -141,8 +142,8 @@ internal import Glibc
 
     /// `record` for the width 1. It needs no prefetch: the gradient of `step` has just read the same elements.
     private func recordFloats(adding step: SparseEntries, to x: UnsafeMutablePointer<Float>, scaledBy factor: Float) {
-        let journal = unsafe UnsafeMutableRawPointer(extend(by: step.count)).assumingMemoryBound(to: Pair.self)
-        let pairs = unsafe UnsafeRawPointer(step.words).assumingMemoryBound(to: Pair.self)
+        let journal = unsafe appendPairs(step.count)
+        let pairs = unsafe step.pairs
         for i in unsafe 0..<step.count {
             let pair = unsafe pairs[i]
             let old = unsafe x[Int(pair.index)]
@@ -156,7 +157,7 @@ internal import Glibc
         addingRow indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, count: Int, times rowFactor: Float,
         to x: UnsafeMutablePointer<Float>, scaledBy factor: Float
     ) {
-        let journal = unsafe UnsafeMutableRawPointer(extend(by: count)).assumingMemoryBound(to: Pair.self)
+        let journal = unsafe appendPairs(count)
         for i in 0..<count {
             let index = unsafe indices[i]
             let old = unsafe x[Int(index)]
@@ -185,7 +186,12 @@ internal import Glibc
 }
 
 /// An entry of width 1.
-struct Pair {
-    var index: UInt32
-    var value: Float
+@usableFromInline package struct Pair {
+    @usableFromInline package var index: UInt32
+    @usableFromInline package var value: Float
+
+    @inlinable package init(index: UInt32, value: Float) {
+        self.index = index
+        self.value = value
+    }
 }

@@ -9,7 +9,7 @@ import Testing
 /// In shared memory an update takes the lock of a window once. So no other update comes between a worker's update and
 /// its next read, however the threads interleave.
 @Suite struct OneHoldConcurrencyTests {
-    /// One problem for each `GradientStore`.
+    /// Dense gradients, and sparse ones with one and with several floats for a feature.
     enum Rows: CaseIterable {
         case dense, sparse, sparseClasses
 

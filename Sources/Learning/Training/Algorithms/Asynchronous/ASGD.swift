@@ -32,7 +32,7 @@ package struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
     let optimizer: ServerOptimizer
     package let plan: RunPlan
     let layout: ModelServers
-    let store: GradientStore
+    let sparseRows: (any SparseRowProblem)?
     private let copiesWhenAsked: Bool
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
@@ -40,8 +40,9 @@ package struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
         plan = run
         let servers = try ModelServers(&settings)
         optimizer = try ServerOptimizer(for: run, servers)
-        store = run.gradientStore(for: servers)
-        layout = try servers.locked(for: run, store, at: settings.place)
+        // With several windows, each has an optimizer of its own, which takes dense gradients.
+        sparseRows = servers.windowCount > 1 && !optimizer.hasNoOptimizer ? nil : run.steppedRows(spreadsPenalty: true)
+        layout = try servers.locked(for: run, at: settings.place)
         enum Moment: String, CaseIterable { case sent, asked }
         copiesWhenAsked = try settings.choice("read", Moment.self) == .asked
         if copiesWhenAsked && !(layout.isSingleWindow && run.hasPorts) {

@@ -60,8 +60,9 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
     /// The size of the server's extra state: the moving mean of g g, if the correction is adaptive.
     package var serverStateCount: Int { isAdaptive ? plan.problem.parameterCount : 0 }
     /// Gradients are stored sparsely where the run allows it. The adaptive form always needs dense vectors.
-    var store: GradientStore { isAdaptive ? .vectors : plan.storeOfCoordinates }
+    var sparseRows: (any SparseRowProblem)? { isAdaptive ? nil : plan.steppedRows(spreadsPenalty: false) }
     var needsReadModel: Bool { true }
+    var needsRuns: Bool { true }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         try makeGradients(for: worker)
@@ -78,9 +79,9 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
     }
 
     /// Applies the dense gradient `g`, which a worker computed at the model `read`, to the current model `x`.
-    func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64) {
-        let size = delayed.size(stepSize, tau: tau)
-        let limit = largestFactor(size, tau: tau)
+    func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ update: ServerUpdate) {
+        let size = delayed.size(update.stepSize, tau: update.tau)
+        let limit = largestFactor(size, tau: update.tau)
         if optimizer.hasNoOptimizer {
             return descend(x, along: g, from: read, meanSquare: serverState, size, limit: limit)
         }
@@ -94,30 +95,21 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
         optimizer.descend(x, along: corrected, size)
     }
 
-    /// Applies the sparse gradient in `slot` of `rows`. A run is a range of consecutive coordinates of that gradient.
+    /// Corrects a sparse gradient in place, and then takes the usual step.
     func apply(
-        _ rows: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float,
-        tau: UInt64
+        _ g: SparseGradient, of step: SparseServerStep, to x: Vector, serverState: Vector, _ update: ServerUpdate
     ) {
-        let size = delayed.size(stepSize, tau: tau)
-        let limit = largestFactor(size, tau: tau)
+        let size = delayed.size(update.stepSize, tau: update.tau)
+        let limit = largestFactor(size, tau: update.tau)
         let now = unsafe x.floats.baseAddress!
-        guard optimizer.hasNoOptimizer else {
-            // With an optimizer: correct the gradient in place, and then let `rows` take the optimizer's step.
-            unsafe rows.forEachRun(slot, copiedTo: read) { run, g, xRead in
-                for k in 0..<run.count {
-                    let factor = unsafe min(lambda * g[k] * g[k], limit)
-                    unsafe g[k].addProduct(factor, now[run.first &+ k] - xRead[k])
-                }
+        let read = unsafe step.copy!.floats
+        unsafe g.forEachRun { run, g in
+            for k in 0..<run.count {
+                let factor = unsafe min(lambda * g[k] * g[k], limit)
+                unsafe g[k].addProduct(factor, now[run.first &+ k] - read[run.first &+ k])
             }
-            return rows.descend(x, size, slot)
         }
-        // Plain SGD: one kernel corrects the gradient and takes the step.
-        unsafe rows.forEachRun(slot, copiedTo: read) { run, g, xRead in
-            unsafe descendCompensated(
-                now + run.first, along: g, from: xRead, lambda: lambda, limit: limit, stepSize: size,
-                count: run.count)
-        }
+        step.stepper.descend(x, along: g, size)
     }
 
     /// The limit of lambda g g, the factor on x_now - x_read.

@@ -1,7 +1,6 @@
 // rennala-sgd: minibatches of the first gradients that arrive (Tyurin and Richtarik 2023). The thread of each worker
 // runs this code.
 
-internal import Kernels
 package import Messaging
 package import Platform
 
@@ -19,18 +18,19 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(rule: "x -= gamma (mean of the first `batch` gradients at the current x)")
 
-    /// Remembers which parameters the collected sparse gradients touch, so that the step visits only those.
-    private final class Journal: @unchecked Sendable {
+    /// The sum of the collected sparse gradients.
+    private final class SparseSum: @unchecked Sendable {
         // Sendable: only the thread that holds the server's lock uses it.
-        /// The ranges of consecutive parameters that the gradients touch.
-        var runs: [ParameterRun] = []
-        /// With an optimizer, the gradients wait in this list instead.
-        var listed: (gradients: SparseVector, optimizer: ListOptimizer)?
+        let gradient: SparseGradient
+
+        init(of problem: any SparseRowProblem) { gradient = problem.makeGradient() }
     }
 
     /// B, the number of gradients in a step.
     private let batch: Int
-    private let journal = Journal()
+    let sparseRows: (any SparseRowProblem)?
+    /// Nil for dense gradients, whose sum is in the server's state.
+    private let sparseSum: SparseSum?
     let optimizer: ServerOptimizer
     package let plan: RunPlan
 
@@ -40,18 +40,16 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
             "batch", default: run.workers, in: 1...1 << 24, orWord: "N", meaning: run.workers)
         optimizer = try ServerOptimizer(for: run, cutsGradients: true)
         plan = run
-        if let sparse = optimizer.sparse, let width = run.capabilities.listedRows?.listShape.width {
-            journal.listed = (SparseVector(width: width), ListOptimizer(sparse, parameters: run.problem.parameterCount))
-        }
+        sparseRows = run.steppedRows(spreadsPenalty: false, minibatches: batch)
+        sparseSum = sparseRows.map(SparseSum.init)
     }
 
     package var exchange: ExchangeShape { shape(mayDrop: true) }
     package var gradientsPerUpdate: Int { batch }
-    /// The size of the server's extra state: the sum of the collected gradients, and their count.
-    package var serverStateCount: Int { plan.problem.parameterCount + 1 }
-    /// A batch that covers the model several times is applied faster as a whole vector. So gradients are dense
-    /// if listing the nonzeros of a quarter of a batch takes longer than a pass over the model.
-    var store: GradientStore { plan.listedRows(listing: batch / 4) == nil ? .vectors : plan.storeOfCoordinates }
+    /// The size of the server's extra state: the sum of the collected dense gradients, and the count of all.
+    package var serverStateCount: Int { sparseRows == nil ? plan.problem.parameterCount + 1 : 1 }
+    var needsRuns: Bool { true }
+
     func stepFacts(workers: Int) -> StepFacts {
         StepFacts(staleness: 0, rowsInMean: batch.multiplied(by: plan.options.batchSize))
     }
@@ -74,8 +72,9 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     func collectedGradients(in sum: Vector) -> Int { Int(sum[sum.count - 1]) }
 
     /// Adds g to the sum. If it is the last of B, makes the step. `sum[d]` counts the collected gradients.
-    func apply(_ g: Vector, of read: Vector, to x: Vector, serverState sum: Vector, _ stepSize: Float, tau: UInt64) {
+    func apply(_ g: Vector, of read: Vector, to x: Vector, serverState sum: Vector, _ update: ServerUpdate) {
         let d = x.count
+        let stepSize = update.stepSize
         sum.add(times: g, in: 0..<d)
         sum[d] += 1
         if sum[d] < Float(batch) { return }
@@ -87,44 +86,19 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         sum.fill(with: 0)
     }
 
-    /// Adds the sparse gradient in `slot` to the sum. If it is the last of B, makes the step. `sum[d]` counts the
-    /// collected gradients.
+    /// The same for a sparse gradient.
     func apply(
-        _ gradients: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector,
-        _ stepSize: Float,
-        tau: UInt64
+        _ g: SparseGradient, of step: SparseServerStep, to x: Vector, serverState: Vector, _ update: ServerUpdate
     ) {
-        let d = x.count
-        let sum = unsafe serverState.floats.baseAddress!
-        let model = unsafe x.floats.baseAddress!
-        unsafe sum[d] += 1
-        if let (list, optimizer) = journal.listed {
-            unsafe gradients.forEachRun(slot) { run, g in unsafe list.append(g, count: run.count, at: run.first) }
-            if unsafe sum[d] < Float(batch) { return }
-            unsafe optimizer.direction(of: list, share: 1 / Float(batch)).entries.add(to: model, scaledBy: -stepSize)
-            unsafe sum[d] = 0
-            return list.removeAll()
-        }
-        // Plain SGD: add the gradient to the dense sum, and remember its ranges until the batch is complete.
-        unsafe gradients.forEachRun(slot) { run, g in
-            for k in 0..<run.count { unsafe sum[run.first &+ k] += g[k] }
-        }
-        if unsafe sum[d] < Float(batch) { return unsafe journal.runs.append(contentsOf: gradients.runs(of: slot)) }
-        let factor = -stepSize / Float(batch)
-        @inline(__always) func step(_ run: ParameterRun) {
-            for k in 0..<run.count {
-                unsafe model[run.first &+ k].addProduct(factor, sum[run.first &+ k])
-                unsafe sum[run.first &+ k] = 0
-            }
-        }
-        // A step clears its part of the sum, so a parameter that several gradients touch moves only once.
-        unsafe gradients.forEachRun(slot) { run, _ in step(run) }
-        unsafe sum[d] = 0
-        if journal.runs.isEmpty { return }
-        for run in journal.runs {
-            // Two calls, so that the compiler removes the loop over a single parameter.
-            if run.count == 1 { step(ParameterRun(first: run.first, count: 1)) } else { step(run) }
-        }
-        journal.runs.removeAll(keepingCapacity: true)
+        let sum = sparseSum!.gradient
+        sum.add(g)
+        serverState[0] += 1
+        if serverState[0] < Float(batch) { return }
+        if !optimizer.hasNoOptimizer || batch > RunPlan.mostUnmergedRows { step.stepper.merge(sum) }
+        sum.divisor = Float(batch)
+        sum.applyDivisor()
+        step.stepper.descend(x, along: sum, update.stepSize)
+        sum.clear()
+        serverState[0] = 0
     }
 }

@@ -21,7 +21,7 @@ package struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
 
     private let bound: UInt64
     let delayed: DelayedStep
-    let store: GradientStore
+    let sparseRows: (any SparseRowProblem)?
     let optimizer: ServerOptimizer
     package let plan: RunPlan
 
@@ -31,7 +31,7 @@ package struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
                 "bound", default: run.workers, in: 1...1_000_000_000, orWord: "N", meaning: run.workers))
         delayed = try DelayedStep(&settings, workers: run.workers)
         optimizer = try ServerOptimizer(for: run)
-        store = run.gradientStore(for: ModelServers())
+        sparseRows = run.steppedRows(spreadsPenalty: true)
         plan = run
     }
 

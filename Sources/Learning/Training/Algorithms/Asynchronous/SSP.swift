@@ -19,7 +19,7 @@ package struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
 
     private let bound: UInt64
     let delayed: DelayedStep
-    let store: GradientStore
+    let sparseRows: (any SparseRowProblem)?
     let optimizer: ServerOptimizer
     package let plan: RunPlan
 
@@ -27,7 +27,7 @@ package struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
         bound = UInt64(try settings.integer("bound", default: 4, in: 0...1_000_000_000))
         delayed = try DelayedStep(&settings, workers: run.workers)
         optimizer = try ServerOptimizer(for: run)
-        store = run.gradientStore(for: ModelServers())
+        sparseRows = run.steppedRows(spreadsPenalty: true)
         plan = run
     }
 

@@ -54,13 +54,14 @@ package struct ADPSGD: StatefulAlgorithm {
     }
 
     package struct State {
-        /// The gradient at only those coordinates that the minibatch touches; nil if gradients are dense.
-        let sparse: SparseGradients?
+        /// Nil if gradients are dense.
+        let sparse: (stepper: SparseStepper, gradient: SparseGradient, shape: GradientListShape)?
     }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
-        guard case .coordinates(let problem) = store else { return State(sparse: nil) }
-        return State(sparse: try SparseGradients(problem, plan, worker.sampler))
+        guard let problem = sparseRows else { return State(sparse: nil) }
+        let stepper = try SparseStepper(problem, for: plan, rank: worker.rank, access: .locked, optimizer: nil)
+        return State(sparse: (stepper, problem.makeGradient(), problem.listShape))
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
@@ -93,23 +94,30 @@ package struct ADPSGD: StatefulAlgorithm {
 }
 
 extension ADPSGD: StoresGradients {
-    var store: GradientStore { plan.listedRows() == nil ? .vectors : plan.storeOfCoordinates }
+    var sparseRows: (any SparseRowProblem)? {
+        // A trace times the whole gradient, of which a sparse one computes a part while it reads.
+        plan.options.keepsComputeTrace ? nil : plan.steppedRows(spreadsPenalty: false)
+    }
 }
 
 extension ADPSGD.State {
     /// Reads the worker's own model, and computes the gradient there. Returns the version that was read.
     fileprivate func computeGradient(of worker: RankWorker, at own: Window) throws -> UInt64 {
-        guard let sparse else {
+        guard let (stepper, gradient, shape) = sparse else {
             let version = try own.pull(into: worker.x)
             try worker.computeGradient()
             return version
         }
-        let version = try own.pull(floats: sparse.choose(worker.sampler)) { sparse.copy(from: $0, to: worker.x) }
-        try worker.computeTimed { sparse.computeAtCopy(in: worker.x, worker.gradient) }
+        gradient.begin(withNextRowsOf: worker.sampler)
+        let version = try own.pull(floats: gradient.parameterCount(shape)) {
+            unsafe stepper.read(gradient, at: atomics($0.floats.baseAddress!))
+        }
+        try worker.compute { stepper.finish(gradient) }
         return version
     }
 
     fileprivate func descend(_ x: Vector, _ stepSize: Float, along gradient: Vector) {
-        if let sparse { sparse.descend(x, stepSize) } else { x.descend(stepSize, along: gradient) }
+        guard let sparse else { return x.descend(stepSize, along: gradient) }
+        sparse.stepper.descend(x, along: sparse.gradient, stepSize)
     }
 }

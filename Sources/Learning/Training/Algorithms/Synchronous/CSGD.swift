@@ -10,7 +10,7 @@ package import Platform
 ///
 /// Through servers, v_t = Q((1/N) sum_n Q(g_n)) (equation 3.2 of the book). On the ring, v_t = Q(... Q(Q(g_1) + g_2)
 /// ... + g_N) / N (equation 3.3). Some codecs also have their own way to aggregate: see `CompressedCollective`.
-package struct CSGD: StatefulAlgorithm {
+package struct CSGD: StatefulAlgorithm, StepsSparsely {
     package static let facts = AlgorithmFacts(
         name: "csgd", summary: "data-parallel SGD with compressed gradients",
         section: "3.1.2, eq. 3.2, 3.3", theorem: .compression,
@@ -18,11 +18,13 @@ package struct CSGD: StatefulAlgorithm {
     ).with(rule: "x -= gamma Q((1/N) sum_n Q(g_n(x))) through servers; a ring compresses at every hop")
 
     private let reducer: CompressedMean
+    let listedRows: (any ListsGradients)?
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let options = run.options.exchange
         let codec = try run.gradientCodec(usually: "quantize:bits=4", hasFeedback: options.hasErrorFeedback)
         reducer = try run.compressedMean(codec, hasFeedback: options.hasErrorFeedback)
+        listedRows = try run.listedRows(through: reducer)
         if options.hasErrorFeedback || options.allowsBias { return }
         if try !codec.makeCodec(count: run.problem.parameterCount).isUnbiased {
             throw InputError(

@@ -9,7 +9,7 @@ package import Platform
 /// previous message, delta_(t-1), and keeps the new error (equations 3.8 to 3.12 of the book). The iterates therefore
 /// follow SGD without compression (Lemma 3.4.1), even if the codec is biased. If its relative squared error is near 1
 /// or above, senders shrink their vectors first, because the kept error would grow without bound.
-package struct ECSGD: StatefulAlgorithm {
+package struct ECSGD: StatefulAlgorithm, StepsSparsely {
     package static let facts = AlgorithmFacts(
         name: "ec-sgd", summary: "csgd with error feedback wherever something is compressed",
         section: "3.3, eq. 3.8 to 3.12; Tang et al. 2019b", theorem: .errorCompensation,
@@ -17,11 +17,13 @@ package struct ECSGD: StatefulAlgorithm {
     ).with(rule: "as csgd, but each sender of v sends Q(v + e), and keeps the error e = v + e - Q(v + e)")
 
     private let reducer: CompressedMean
+    let listedRows: (any ListsGradients)?
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         reducer = try run.compressedMean(
             run.gradientCodec(usually: "sign", hasFeedback: true), by: [.multiServer, .parameterServer, .natural],
             insteadOfOthers: "; csgd with \(Setting.errorFeedback) supports more collectives", hasFeedback: true)
+        listedRows = try run.listedRows(through: reducer)
     }
 
     package func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }

@@ -33,7 +33,7 @@ package struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         beta = try settings.share("beta") ?? 0.9
-        let codec = try run.codec(default: "top-k:fraction=0.01")
+        let codec = try run.gatheredCodec(usually: "top-k:fraction=0.01")
         guard case .gathered = try codec.makeCodec(count: run.problem.parameterCount).aggregation else {
             throw InputError(
                 at: .codec, found: "\(codec) for ef21",

@@ -17,7 +17,7 @@ package struct GlobalReplica: StatefulAlgorithm {
         section: "2.1.2, third", theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.union([.collective, .denseMessages, .clock]),
         ownSettings: [.byzantine, .aggregate, .fetchTime, .updateTime]
-    ).with(rule: "x -= gamma (1/N) sum_n g_n(x), on the servers")
+    ).with(rule: "x -= gamma (1/N) sum_n g_n(x), on the servers").steppingAlongSum()
 
     private let reducer: any Reducer
     private let plan: RunPlan

@@ -13,7 +13,7 @@ package struct GradientAggregation: StatefulAlgorithm, PlainWhenAlone {
         section: "2.1.2, first", theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.union([.collective, .denseMessages, .clock]),
         ownSettings: [.byzantine, .aggregate, .fetchTime, .updateTime, .overlap, .layerwise]
-    ).with(rule: "x -= gamma (1/N) sum_n g_n(x)").dividingMinibatch()
+    ).with(rule: "x -= gamma (1/N) sum_n g_n(x)").dividingMinibatch().steppingAlongSum()
 
     private let reducer: any Reducer
     private let plan: RunPlan

@@ -65,8 +65,8 @@ extension RowStepTrainer {
             index: 0, count: min(mostSegments, max(1, Int(rowCount / rows))), stepSize: run.stepSize.during(epoch: 0),
             deadline: deadline, stop: run.stop)
 
-        let parametersOfRow = run.problem.capabilities.sparseRows?.largestRow.parameters ?? run.model.count
-        let widest = max(parametersOfRow, run.problem.outputCount)
+        let longestRow = run.problem.capabilities.sparseRows?.mostRunsPerRow ?? run.model.count
+        let widest = max(longestRow, run.problem.outputCount)
         let ones = try PageBuffer<Float>(count: widest)
         unsafe ones.pointer.update(repeating: 1, count: widest)
         run.model.copyChanges(from: try SharedParameters(count: run.model.count), team: run.team)

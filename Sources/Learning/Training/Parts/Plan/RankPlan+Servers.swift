@@ -14,7 +14,7 @@ extension RunPlan {
 extension GradientServerAlgorithm {
     var serverFacts: GradientServerFacts {
         GradientServerFacts(
-            hasFairLock: layout.lock == .fifo, hasMutex: layout.lock == .mutex, needsOwnVectors: needsOwnVectors,
+            hasFairLock: layout.lock == .fifo, hasMutex: layout.lock == .mutex, needsOwnVectors: sparseRows == nil,
             delayed: delayed, gradientsPerUpdate: gradientsPerUpdate, pipelined: layout.pipelined)
     }
 }

@@ -18,18 +18,20 @@ extension RunPlan {
     private static let mostDelegatedNonzeros = 128
 
     /// Whether each update is a plain step along one sparse row of a linear model, in one window in shared memory.
-    private func hasRowUpdates(_ servers: ModelServers, _ store: GradientStore) -> Bool {
-        guard case .derivatives = store else { return false }
-        return servers.isSingleWindow && options.batchSize == 1
+    private func hasRowUpdates(_ servers: ModelServers) -> Bool {
+        let rule = options.stepRule
+        let hasPlainSteps = !rule.needsOptimizer && rule.clipNorm == nil
+        return capabilities.linear != nil && hasLockedWindows && hasPlainSteps && servers.isSingleWindow
+            && options.batchSize == 1
     }
 
     /// Whether a `RowLink` can make the run's steps. Nothing may watch or slow down single steps.
-    func updatesByRows(_ servers: ModelServers, _ store: GradientStore) -> Bool {
-        hasRowUpdates(servers, store) && !needsLogs && options.attached.gradientProbe == nil && options.replay == nil
+    func updatesByRows(_ servers: ModelServers) -> Bool {
+        hasRowUpdates(servers) && !needsLogs && options.attached.gradientProbe == nil && options.replay == nil
     }
 
     /// The lock that the run uses. Throws if the one that the user has named cannot work.
-    func lock(of servers: ModelServers, _ store: GradientStore, at place: String) throws(InputError) -> ServerLock {
+    func lock(of servers: ModelServers, at place: String) throws(InputError) -> ServerLock {
         func refusal(_ expected: String) -> InputError {
             InputError(at: place, found: "lock=\(servers.lock.rawValue)", expected: expected)
         }
@@ -38,23 +40,23 @@ extension RunPlan {
         }
         guard servers.lock == .delegate else {
             let isLeftToRun = options.algorithm.tree["lock"] == nil
-            return isLeftToRun && gainsByDelegating(servers, store) ? .delegate : servers.lock
+            return isLeftToRun && gainsByDelegating(servers) ? .delegate : servers.lock
         }
-        guard hasRowUpdates(servers, store) else {
+        guard hasRowUpdates(servers) else {
             throw refusal(
                 "a linear model on sparse rows, with \(Setting.batchSize) 1, no \(Setting.optimizer), one server and atomic updates"
             )
         }
         if needsLogs { throw refusal("a run without a timeline, \(Setting.straggler) or \(Setting.compute)") }
         // A serving worker that shares its core would mostly answer its own requests.
-        let canDelegate = workers == 1 || (workersHaveOwnCores && updatesByRows(servers, store))
+        let canDelegate = workers == 1 || (workersHaveOwnCores && updatesByRows(servers))
         return canDelegate ? .delegate : .fifo
     }
 
     /// Whether the run may choose its lock, and `delegate` is expected to be the fastest.
-    private func gainsByDelegating(_ servers: ModelServers, _ store: GradientStore) -> Bool {
+    private func gainsByDelegating(_ servers: ModelServers) -> Bool {
         guard options.attached.takesFastestLock, workers >= Self.fewestWorkersToDelegate, workersHaveOwnCores,
-            updatesByRows(servers, store), case .derivatives(let problem) = store
+            updatesByRows(servers), let problem = capabilities.linear
         else { return false }
         return problem.train.nonzeroCount <= Self.mostDelegatedNonzeros * problem.train.rowCount
     }

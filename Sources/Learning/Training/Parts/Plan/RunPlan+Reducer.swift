@@ -45,11 +45,16 @@ extension RunPlan {
 
     /// The plain sum, or the same collective without the zeros of sparse gradients.
     private func losslessReducer(needsServers: Bool, parts: Int) throws(InputError) -> any Reducer {
-        let plain =
+        var plain =
             needsServers
             ? PlainSum(.flat(try collective(of: [.multiServer, .parameterServer], default: .multiServer)), for: self)
             : try plainSum(parts: parts)
-        guard omitsZeros, let coded = CompressedCollective(rawValue: plain.name) else { return plain }
+        guard omitsZeros else { return plain }
+        guard let coded = CompressedCollective(rawValue: plain.name) else {
+            // The other collectives run no codec.
+            plain.pricesLists = hasPorts && nonzeroSample?.hasShorterLists == true
+            return plain
+        }
         // Between threads, encoding takes longer than sending the zeros, and the ring gives the same bits either way.
         // Servers always encode: otherwise they would round differently, and the clock would change the model.
         if coded == .ring && !options.clock.sendsMessages { return plain }
@@ -117,6 +122,22 @@ extension RunPlan {
             codec, by: routes.first { $0.name == name } ?? fallback, hasFeedback: hasFeedback, for: self)
     }
 
+    /// The problem, if ranks take sparse steps whose gradients go through `mean`.
+    func listedRows(through mean: CompressedMean) throws(InputError) -> (any ListsGradients)? {
+        // The codec compresses a penalty, too. A lazy optimizer would step the zeros that a message has.
+        guard mean.codec.readsLists, let shape = capabilities.listedRows?.listShape, shape.penalty == 0,
+            !options.stepRule.optimizer.isLazy
+        else { return nil }
+        let chunks = mean.collective.pattern?.chunks(workers: workers) ?? 1
+        let codec = try mean.codec.makeCodec(count: max(1, problem.parameterCount / chunks))
+        let keptFloats = Double(chunks) * Double(ListCodec(codec)?.keptCount ?? 0)
+        let floatsPerMinibatch = Double(options.batchSize) * Double(shape.width) * (shape.entriesPerRow + 1)
+        // A rank handles the result, which has the nonzeros of all workers unless the codec keeps a fixed number. It
+        // also sorts and encodes about as many as one more list has, and error feedback doubles that work.
+        let lists = max(Double(workers), keptFloats / floatsPerMinibatch) + 1
+        return listedRows(listing: Int(lists) * (mean.hasFeedback ? 2 : 1))
+    }
+
     /// Describes the exchange of a vector of d floats, such as the model or a gradient, through `collective`.
     package func shape(of collective: AllReduceAlgorithm) -> ExchangeShape {
         // A run never chooses a collective with a dedicated server.
@@ -142,9 +163,7 @@ extension RunPlan {
         let listsPerWorker = hasOwners ? 2 : workers.multiplied(by: steps ?? 1)
         guard let rows = listedRows(listing: listsPerWorker) else { return dense }
         func listSum(of rows: any ListsGradients) -> ListSum {
-            ListSum(
-                rows, by: plain, pricedAs: isModelled ? dense : nil, omitsZeros: omitsZeros, changedSteps: steps,
-                for: self)
+            ListSum(rows, by: plain, pricedAs: isModelled ? dense : nil, changedSteps: steps, for: self)
         }
         if hasOwners { return try OwnedSum(rows, like: listSum(of: rows)) }
         guard hasLockedWindows else { return listSum(of: rows) }

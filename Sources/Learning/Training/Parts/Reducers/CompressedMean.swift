@@ -3,6 +3,7 @@
 
 public import Collectives
 internal import Compression
+internal import Kernels
 internal import Measurement
 internal import Messaging
 internal import Platform
@@ -13,7 +14,7 @@ struct CompressedMean: Reducer {
     private let scheme: CompressedExchange
     var collective: CompressedCollective { scheme.route.collective }
     var codec: CodecConfiguration { scheme.codec }
-    private var hasFeedback: Bool { scheme.hasFeedback }
+    var hasFeedback: Bool { scheme.hasFeedback }
     /// See `PlainSum.isChosen`.
     private let isChosen: Bool
     private let plan: RunPlan
@@ -50,7 +51,11 @@ struct CompressedMean: Reducer {
 
     var compressed: CompressedMean? { self }
 
-    func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction { try makeAverage(for: worker) }
+    func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction {
+        let average = try makeAverage(for: worker)
+        guard let steps = worker.sparse else { return average }
+        return CodedLists(steps: steps, lists: ListAverage(average, width: steps.own.width))
+    }
 
     /// Like `makeReduction`, but returns the concrete type, for algorithms that need more than a `Reduction` offers.
     func makeAverage(for worker: RankWorker) throws(InputError) -> CompressedAverage {
@@ -103,6 +108,17 @@ struct CompressedMean: Reducer {
             return [programs] + laterPrograms
         }
         return shape
+    }
+}
+
+/// The compressed mean for a rank that takes sparse steps.
+private struct CodedLists: SteppingReduction {
+    let steps: SparseDescent
+    let lists: ListAverage
+
+    func descendAlongResult(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        steps.gradient = try lists.average(steps.own, step: step.t, stepSize: Double(step.size), over: communicator)
+        worker.descend(step.size)
     }
 }
 

@@ -9,23 +9,20 @@ internal import Platform
 struct ListSum: Reducer {
     private let problem: any ListsGradients
     private let plain: PlainSum
-    /// The dense reducer whose bytes and times a modelled clock charges; nil on other clocks, and with `pricesLists`.
+    /// The dense reducer whose bytes and times a modelled clock charges; nil on other clocks.
     private let priced: (any Reducer)?
-    /// Whether a modelled clock charges for the lists themselves: the run omits zeros, but the dense reducer would not.
-    private let pricesLists: Bool
     /// The number of steps whose changes a list holds; nil if it holds a gradient.
     private let changedSteps: Int?
     private let elements: Int
     private let isBetweenThreads: Bool
 
     init(
-        _ problem: any ListsGradients, by plain: PlainSum, pricedAs priced: (any Reducer)?, omitsZeros: Bool,
-        changedSteps: Int?, for plan: RunPlan
+        _ problem: any ListsGradients, by plain: PlainSum, pricedAs priced: (any Reducer)?, changedSteps: Int?,
+        for plan: RunPlan
     ) {
         self.problem = problem
         self.plain = plain
-        pricesLists = omitsZeros && priced?.isExact == true
-        self.priced = pricesLists ? nil : priced
+        self.priced = priced
         self.changedSteps = changedSteps
         elements = plan.problem.parameterCount
         isBetweenThreads = plan.hasLockedWindows
@@ -34,16 +31,15 @@ struct ListSum: Reducer {
     var listedRows: (any ListsGradients)? { problem }
     var terms: Int { plain.terms }
     var isExact: Bool { true }
+    private var pricesLists: Bool { (priced as? PlainSum)?.pricesLists == true }
 
     func ranks(workers: Int) -> Int { plain.ranks(workers: workers) }
 
     var exchange: ExchangeShape {
-        if let priced { return priced.exchange }
-        var shape = plain.exchange
+        if let priced, !pricesLists { return priced.exchange }
+        var shape = (priced ?? plain).exchange
         shape.varies = true
         shape.sendsLists = true
-        // The sizes of lists cannot be predicted.
-        if pricesLists { shape.programs = nil }
         // Without other information, assume that each of the N workers sends to all others.
         if shape.pattern == nil && shape.pairs == nil { shape.pairs = terms * (terms - 1) }
         // Each list is in flight only once, and all of them together are shorter than one dense vector.

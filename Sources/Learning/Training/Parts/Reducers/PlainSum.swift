@@ -10,6 +10,8 @@ struct PlainSum: Reducer, Reduction {
     let collective: SumCollective
     /// Whether the run has chosen `collective` for its modelled network.
     let isChosen: Bool
+    /// Whether a modelled clock charges for the nonzeros of each message, if their list is shorter.
+    var pricesLists = false
     private let elements: Int
     /// The number of workers, N.
     let terms: Int
@@ -29,6 +31,12 @@ struct PlainSum: Reducer, Reduction {
     var exchange: ExchangeShape {
         var shape = shape(elements: elements)
         shape.chosenCollective = isChosen ? name : nil
+        if pricesLists {
+            shape.varies = true
+            shape.sendsLists = true
+            // The sizes of lists cannot be predicted.
+            shape.programs = nil
+        }
         return shape
     }
 
@@ -48,7 +56,9 @@ struct PlainSum: Reducer, Reduction {
 
     /// Replaces the floats in `range` by their sums over all workers.
     @inline(__always) func sum(_ vector: Vector, in range: Range<Int>, over communicator: Communicator) throws {
-        try unsafe collective.sum(FloatVector(rebasing: vector.floats[range]), over: communicator)
+        let floats = unsafe FloatVector(rebasing: vector.floats[range])
+        if pricesLists { return try unsafe collective.sumPricedAsLists(floats, over: communicator) }
+        try unsafe collective.sum(floats, over: communicator)
     }
 
     func reduce(

@@ -106,7 +106,7 @@ extension Reduction {
     }
 }
 
-/// A reduction that never holds the whole result. So it can only make the complete steps of `computeAndDescend`.
+/// A reduction that never holds the result in a vector. So it can only make complete steps.
 protocol SteppingReduction: Reduction {}
 
 extension SteppingReduction {

@@ -82,10 +82,10 @@ struct ModelServers: Sendable {
     }
 
     /// The same servers with the lock that suits the run.
-    func locked(for run: RunPlan, _ store: GradientStore, at place: String) throws(InputError) -> ModelServers {
+    func locked(for run: RunPlan, at place: String) throws(InputError) -> ModelServers {
         var servers = self
-        servers.lock = try run.lock(of: self, store, at: place)
-        if servers.lock == .delegate, run.workers > 1, case .derivatives(let problem) = store {
+        servers.lock = try run.lock(of: self, at: place)
+        if servers.lock == .delegate, run.workers > 1, let problem = run.capabilities.linear {
             servers.board = try DelegatedRowLock.board(workers: run.workers, longestRow: problem.train.longestRow)
         }
         return servers

@@ -10,11 +10,11 @@ final class RemoteLink: ServerLink {
     private let communicator: Communicator
 
     override init(
-        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ gradients: OutgoingGradients,
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ step: any ServerStep,
         over communicator: Communicator
     ) {
         self.communicator = communicator
-        super.init(algorithm, worker, gradients, over: communicator)
+        super.init(algorithm, worker, step, over: communicator)
     }
 
     override func push(below bound: UInt64) throws {
@@ -50,15 +50,11 @@ struct ServerRule: WindowRule {
     func apply(
         _ g: Vector, from rank: Int, to x: Vector, serverState: Vector, t: UInt64, tau: UInt64
     ) -> (isUpdate: Bool, part: Int) {
-        if algorithm.layout.windowCount > 1 {
-            let size = algorithm.delayed.size(schedule.stepSize(ofUpdate: t), tau: tau)
-            algorithm.optimizer.descend(x, chunk: chunk, along: g, size)
-            return (true, 0)
-        }
         let gradientsPerUpdate = algorithm.gradientsPerUpdate
         let part = gradientsPerUpdate > 1 ? algorithm.collectedGradients(in: serverState) : 0
         let readModel = reads.isEmpty ? x : reads[rank]
-        algorithm.apply(g, of: readModel, to: x, serverState: serverState, schedule.stepSize(ofUpdate: t), tau: tau)
+        let update = ServerUpdate(chunk: chunk, stepSize: schedule.stepSize(ofUpdate: t), tau: tau)
+        algorithm.apply(g, of: readModel, to: x, serverState: serverState, update)
         return (part == gradientsPerUpdate - 1, part)
     }
 }

@@ -13,24 +13,20 @@ final class ReplayLink: ServerLink {
     /// The positions of this worker's gradients in the recorded order.
     private let positions: [Int]
     private let pipelined: Int
-    private let gradients: OutgoingGradients
-    /// Three counts for this worker: the minibatches that it has chosen, the gradients that it has computed, and the
-    /// gradients that it has applied.
+    /// The minibatches that this worker has chosen, and the gradients that it has applied.
     private var chosen = UInt64(0)
-    private var computed = 0
     private var applied = 0
 
     init(
-        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ gradients: OutgoingGradients,
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ step: any ServerStep,
         _ order: ReplayTimetable,
         over communicator: Communicator
     ) {
         self.communicator = communicator
-        self.gradients = gradients
         updates = order.updates
         positions = order.places[worker.rank]
         pipelined = algorithm.layout.pipelined
-        super.init(algorithm, worker, gradients, over: communicator)
+        super.init(algorithm, worker, step, over: communicator)
     }
 
     override func read(beforePorts: Bool) throws {
@@ -39,28 +35,9 @@ final class ReplayLink: ServerLink {
         guard computed < positions.count else { throw FabricError.windowClosed }
         try wait(until: nextReadSecond)
         let minibatch = updates[positions[computed]].minibatch
-        guard let steps = gradients.steps else {
-            for _ in chosen..<minibatch { worker.skipGradient() }
-            chosen = minibatch + 1
-            return try super.read(beforePorts: false)
-        }
-        // Each choice replaces the one before, so only the rows of `minibatch` remain.
-        for _ in chosen...minibatch { steps.chooseNext(worker.sampler) }
+        for _ in chosen..<minibatch { worker.skipGradient() }
         chosen = minibatch + 1
-        try server.pull(floats: 0) { x in
-            steps.bind(to: x, chunk: 0)
-            steps.readNext(0)
-        }
-    }
-
-    override func computeGradient() throws {
-        if let steps = gradients.steps {
-            worker.note(finite: steps.computeDerivatives())
-        } else {
-            try super.computeGradient()
-            if pipelined > 1 { gradients.inFlight[computed % pipelined].copy(from: worker.gradient) }
-        }
-        computed += 1
+        try super.read(beforePorts: false)
     }
 
     /// Applies the oldest gradient if the pipeline is full. Also applies every gradient that the recorded order places
@@ -89,12 +66,7 @@ final class ReplayLink: ServerLink {
         let part = position % gradientsPerUpdate
         let tau = UInt64(update.tau)
         let (t, isUpdate) = try server.post(byteCount: 0) { x, _ in
-            if let steps = gradients.steps {
-                steps.descend(delayed.size(update.stepSize, tau: tau), 0, minibatch: applied)
-            } else {
-                let gradient = pipelined > 1 ? gradients.inFlight[applied % pipelined] : worker.gradient
-                descend(x, along: gradient, update.stepSize, tau: tau)
-            }
+            step.apply(applied, to: x, serverState: serverState, ServerUpdate(stepSize: update.stepSize, tau: tau))
             return part == gradientsPerUpdate - 1
         }
         worker.recorder.recordUpdate(read: t - tau, t: t)

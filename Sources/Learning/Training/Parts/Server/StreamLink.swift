@@ -2,26 +2,26 @@
 
 internal import Messaging
 
-/// The link to several servers, or to one with several gradients in flight. It sends whole vectors.
+/// The link to several servers, or to one with several gradients in flight.
 final class StreamLink: ServerLink {
-    /// Copies the chunks of the model to the worker, and remembers their versions and times.
+    /// Reads the chunks of the model, and remembers their versions and times.
     private final class Reader {
-        private let worker: RankWorker
+        private let step: any ServerStep
         private let communicator: Communicator
         private(set) var versions: [UInt64]
         private(set) var seconds: [Double]
         /// The number of chunks that the last push has read.
         var chunksRead = 0
 
-        init(_ worker: RankWorker, over communicator: Communicator) {
-            self.worker = worker
+        init(_ step: any ServerStep, chunks: Int, over communicator: Communicator) {
+            self.step = step
             self.communicator = communicator
-            versions = Array(repeating: 0, count: worker.chunks.count)
-            seconds = Array(repeating: 0, count: worker.chunks.count)
+            versions = Array(repeating: 0, count: chunks)
+            seconds = Array(repeating: 0, count: chunks)
         }
 
         func take(_ chunk: Int, from x: Vector, version: UInt64) {
-            worker.x.copy(at: worker.chunks[chunk].range.lowerBound, from: x)
+            step.read(x, chunk: chunk)
             versions[chunk] = version
             seconds[chunk] = communicator.lastReadSeconds
             chunksRead += 1
@@ -31,15 +31,11 @@ final class StreamLink: ServerLink {
     /// A gradient in flight, with all that its update needs to know. On a modelled clock, another rank's thread may
     /// apply the update, and it must not use the worker's state. The worker reuses this object after the update.
     private final class Flight {
-        let gradient: Vector
         var minibatch: UInt64 = 0
         /// The version and the time at which each chunk was read.
         var reads: [(version: UInt64, seconds: Double)]
 
-        init(gradient: Vector, chunks: Int) {
-            self.gradient = gradient
-            reads = Array(repeating: (0, 0), count: chunks)
-        }
+        init(chunks: Int) { reads = Array(repeating: (0, 0), count: chunks) }
     }
 
     private let communicator: Communicator
@@ -53,15 +49,17 @@ final class StreamLink: ServerLink {
     /// Each gradient that can be in flight, and its message to each server. They are made once, so that a step
     /// allocates nothing.
     private var flights: [(flight: Flight, pushes: [StreamPush])] = []
+    /// The bytes of the current gradient's message to each server; nil for the server's whole part.
+    private var messageBytes: [Int?]
     private var minibatch: UInt64 = 0
 
     override init(
-        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ gradients: OutgoingGradients,
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ step: any ServerStep,
         over communicator: Communicator
     ) {
         self.communicator = communicator
         pipelined = algorithm.layout.pipelined
-        reader = Reader(worker, over: communicator)
+        reader = Reader(step, chunks: worker.chunks.count, over: communicator)
         var servers = [[(chunk: Int, window: Window)]](repeating: [], count: algorithm.layout.servers)
         for (index, chunk) in worker.chunks.enumerated() {
             let window = communicator.window(.parameters(chunk: index), on: worker.owner(of: chunk))
@@ -69,11 +67,11 @@ final class StreamLink: ServerLink {
         }
         self.servers = servers
         streams = servers.map { WindowStream($0.map(\.window)) }
-        super.init(algorithm, worker, gradients, over: communicator)
+        messageBytes = servers.map { _ in nil }
+        super.init(algorithm, worker, step, over: communicator)
         if communicator.spansProcesses { return }
-        // Gradients in flight must not change, so each has a buffer of its own if the worker continues meanwhile.
-        flights = (pipelined > 1 ? gradients.inFlight : [worker.gradient]).map { gradient in
-            let flight = Flight(gradient: gradient, chunks: worker.chunks.count)
+        flights = (0..<pipelined).map { _ in
+            let flight = Flight(chunks: worker.chunks.count)
             return (flight, servers.indices.map { preparePush(of: flight, to: $0) })
         }
     }
@@ -82,15 +80,15 @@ final class StreamLink: ServerLink {
     private func preparePush(of flight: Flight, to server: Int) -> StreamPush {
         let chunks = servers[server].map(\.chunk)
         let schedule = worker.schedule
-        let optimizer = algorithm.optimizer
         // In shared memory, the push also reads the chunk for the next gradient.
         let reader = readsAhead ? reader : nil
-        return communicator.preparePush(to: streams[server]) { [worker, delayed] windowIndex, x, arrival in
+        return communicator.preparePush(to: streams[server]) { [worker, step, serverState] windowIndex, x, arrival in
             let chunk = chunks[windowIndex]
             let read = flight.reads[chunk]
-            let tau = arrival.version - read.version
-            let size = delayed.size(schedule.stepSize(ofUpdate: arrival.version), tau: tau)
-            optimizer.descend(x, chunk: chunk, along: flight.gradient, size)
+            let update = ServerUpdate(
+                chunk: chunk, stepSize: schedule.stepSize(ofUpdate: arrival.version),
+                tau: arrival.version - read.version)
+            step.apply(Int(flight.minibatch), to: x, serverState: serverState, update)
             worker.recordUpdate(
                 chunk: chunk, minibatch: flight.minibatch, read: read.version, readSeconds: read.seconds,
                 t: arrival.version, seconds: arrival.seconds)
@@ -100,9 +98,16 @@ final class StreamLink: ServerLink {
 
     /// Pulls the servers' chunks one right after the other, unless the last push has read them all.
     override func read(beforePorts: Bool) throws {
+        step.prepareRead()
+        for (server, windows) in servers.enumerated() {
+            let firstChunk = windows[0].chunk
+            messageBytes[server] = step.floatsToRead(in: firstChunk..<firstChunk + windows.count).map { 4 * $0 }
+        }
         if reader.chunksRead < reader.versions.count {
-            for (windows, stream) in zip(servers, streams) {
-                try communicator.beginPull(stream) { reader.take(windows[$0].chunk, from: $1, version: $2) }
+            for (server, windows) in servers.enumerated() {
+                try communicator.beginPull(streams[server], byteCount: messageBytes[server]) {
+                    reader.take(windows[$0].chunk, from: $1, version: $2)
+                }
             }
             try communicator.awaitPulled()
         }
@@ -115,12 +120,11 @@ final class StreamLink: ServerLink {
     override func push(below bound: UInt64) throws {
         if communicator.spansProcesses { return try sendParts() }
         let (flight, pushes) = flights[Int(minibatch) % pipelined]
-        if pipelined > 1 { flight.gradient.copy(from: worker.gradient) }
         flight.minibatch = minibatch
         for chunk in flight.reads.indices { flight.reads[chunk] = (reader.versions[chunk], reader.seconds[chunk]) }
         for (server, push) in pushes.enumerated() {
             if server > 0 && pipelined == 1 { try communicator.awaitSendPort() }
-            try communicator.post(push)
+            try communicator.post(push, byteCount: messageBytes[server])
         }
         minibatch += 1
         // Leave room for one more gradient in the pipeline. Each gradient is one message per server.

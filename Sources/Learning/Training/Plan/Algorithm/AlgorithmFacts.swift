@@ -90,6 +90,16 @@ public struct AlgorithmFacts: Sendable {
         return facts
     }
 
+    /// Whether the algorithm does nothing with its gradients but step along their sum.
+    private(set) var stepsAlongSum = false
+
+    /// The same facts with `stepsAlongSum`.
+    func steppingAlongSum() -> Self {
+        var facts = self
+        facts.stepsAlongSum = true
+        return facts
+    }
+
     package func hasSetting(_ key: String) -> Bool { settings.contains { $0.key == key } }
 
     /// The same facts with `needsAllRows`.

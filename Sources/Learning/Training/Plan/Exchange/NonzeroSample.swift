@@ -25,7 +25,7 @@ struct NonzeroSample: Sendable {
         let nonzerosPerRow = 1 + problem.summary.train.nonzeros / max(1, rowCount)
         let affordableRows = max(16, Self.mostNonzeros / nonzerosPerRow)
         let sampledRows = min(rowCount, workers.multiplied(by: batchSize), affordableRows)
-        let rowRuns = UnsafeMutablePointer<ParameterRun>.allocate(capacity: problem.largestRow.runs)
+        let rowRuns = UnsafeMutablePointer<ParameterRun>.allocate(capacity: problem.mostRunsPerRow)
         defer { unsafe rowRuns.deallocate() }
         var seen: Set<Int> = []
         for k in 0..<sampledRows {
@@ -37,6 +37,9 @@ struct NonzeroSample: Sendable {
             runCounts.append(runs.count)
         }
     }
+
+    /// Whether the list of one worker's gradient is shorter than its dense vector. Sums of lists are only longer.
+    var hasShorterLists: Bool { sizeRatio(terms: 1, parts: 1) < 1 }
 
     /// The length of a dense vector that `sum` exchanges as fast as the lists.
     func equivalentFloats(in sum: SumCollective) -> Int { Int(Double(parameterCount) * meanSizeRatio(in: sum)) }

@@ -31,13 +31,12 @@ extension RunPlan {
         let sample = nonzeroSample
         // The lists of a user-defined problem have unknown lengths, and may be far shorter than any dense message.
         if sendsPlainLists && sample == nil { return .flat(.ring) }
-        // Lists come either from the codec `nonzeros`, which only some collectives support, or from sparse steps.
-        let sumsLists = listedRows(listing: workers) != nil
+        let hasShorterLists = sendsPlainLists && sample?.hasShorterLists == true
         return PlainExchange.fastest(among: candidates, computing: computing) { exchange, computing in
             let isCoded = sendsPlainLists && CompressedCollective(rawValue: exchange.name) != nil
             // The codec `nonzeros` encodes or decodes each float about three times in an exchange.
             let codingSeconds = isCoded ? (clock.codecTime.seconds(floats: 3 * elements) ?? 0) : 0
-            let sendsLists = isCoded || sumsLists
+            let sendsLists = isCoded || hasShorterLists
             let floatsOfLists = sendsLists ? sample?.equivalentFloats(in: exchange.sum) : nil
             return codingSeconds + exchange.seconds(floats: floatsOfLists ?? elements, over: cost, computing: computing)
         }.sum
@@ -46,10 +45,12 @@ extension RunPlan {
     /// Whether messages may be lists of nonzeros, and no setting asks for anything but their exact sum.
     private var sendsPlainLists: Bool { omitsZeros && reducerSettings.isEmpty }
 
-    /// A new sample of the rows; nil unless the choice of the AllReduce depends on the lengths of lists.
+    /// A new sample of the rows; nil unless something depends on the lengths of lists.
     func makeNonzeroSample() -> NonzeroSample? {
         let unweighted = (problem as? ImportanceProblem)?.problem.capabilities ?? capabilities
-        guard networkOfChoice != nil, sendsPlainLists, let rows = unweighted.sparseRows else { return nil }
+        let mayMatter = hasPorts || !problem.hasSparseGradients
+        guard options.algorithm.facts.options.contains(.denseMessages), mayMatter, let rows = unweighted.sparseRows
+        else { return nil }
         return NonzeroSample(of: rows, workers: workers, batchSize: options.batchSize)
     }
 }

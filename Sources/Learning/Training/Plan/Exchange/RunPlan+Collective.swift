@@ -9,8 +9,21 @@ internal import SwitchModel
 extension RunPlan {
     /// Whether messages may leave out the zeros of sparse gradients.
     var omitsZeros: Bool {
-        options.algorithm.facts.options.contains(.denseMessages) && problem.hasSparseGradients
-            && !options.exchange.sendsZeros
+        options.algorithm.facts.options.contains(.denseMessages) && !options.exchange.sendsZeros
+            && (problem.hasSparseGradients || penaltyAfterSum > 0)
+    }
+
+    /// The L2 penalty, if it acts after the workers' gradients are summed, so that they can travel as lists; else 0.
+    ///
+    /// It stays in each gradient if something changes or drops single gradients, or if their lists would be no shorter.
+    /// Processes with different files could disagree about that.
+    var penaltyAfterSum: Double {
+        guard options.algorithm.facts.stepsAlongSum, workers > 1,
+            let penalty = capabilities.listedRows?.listShape.penalty,
+            penalty > 0, options.stepRule.clipNorm == nil, options.faults.isNone, reducerSettings.isEmpty,
+            options.attached.files == nil, nonzeroSample?.hasShorterLists == true
+        else { return 0 }
+        return penalty
     }
 
     /// The given settings that select a reducer other than the plain sum.

@@ -74,6 +74,17 @@ struct GradientNonzeros {
         return try CodecConfiguration(parsing: "top-k:fraction=\(Self.twoDigits(of: fraction))+quantize:bits=8")
     }
 
+    /// A codec for messages that go to all workers, with half the bytes of `bytesOfRing`; nil if `usual` sends no more
+    /// than that ring, or if the gradients are too dense for lists.
+    func gatheredCodec(insteadOf usual: CodecConfiguration) throws(InputError) -> CodecConfiguration? {
+        let bytesOfLists = listBytes(ofHalf) + listBytes(ofAll)
+        guard listBytes(ofAll) < listBytes(parameters),
+            try usual.makeCodec(count: parameters).maximumEncodedBytes > bytesOfLists
+        else { return nil }
+        let fraction = Double(max(1, inChunk(ofHalf + ofAll))) / Double(parameters)
+        return try CodecConfiguration(parsing: "top-k:fraction=\(Self.twoDigits(of: fraction))+quantize:bits=8")
+    }
+
     /// A number below 1, rounded down to two significant digits.
     private static func twoDigits(of number: Double) -> Double {
         var power = 10.0
@@ -89,12 +100,19 @@ extension RunPlan {
         guard options.exchange.codec == nil else { return codec }
         return try GradientNonzeros(of: self)?.codec(insteadOf: codec, hasFeedback: hasFeedback) ?? codec
     }
+
+    /// The same for a codec whose messages go to all workers.
+    func gatheredCodec(usually usual: String) throws(InputError) -> CodecConfiguration {
+        let codec = try codec(default: usual)
+        guard options.exchange.codec == nil else { return codec }
+        return try GradientNonzeros(of: self)?.gatheredCodec(insteadOf: codec) ?? codec
+    }
 }
 
 extension SparseRowProblem {
     /// The number of different parameters that `count` evenly spaced rows touch.
     fileprivate func parameters(inRows count: Int, of rowCount: Int) -> Int {
-        let runs = UnsafeMutablePointer<ParameterRun>.allocate(capacity: largestRow.runs)
+        let runs = UnsafeMutablePointer<ParameterRun>.allocate(capacity: mostRunsPerRow)
         defer { unsafe runs.deallocate() }
         var seenStarts: Set<Int> = []
         var parameters = 0

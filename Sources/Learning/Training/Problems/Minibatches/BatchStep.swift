@@ -78,6 +78,11 @@ struct BatchSetup {
         if readsEachRow, unsafe !step.read(row, into: worker.derivatives(count, step)) { worker.sawNonFinite = true }
         unsafe rows[count] = row
         count &+= 1
+        if readsEachRow { continue }
+        for row in cursor.takeAdjacent(atMost: size &- count, step) {
+            unsafe rows[count] = row
+            count &+= 1
+        }
     }
     let isComplete = count == size || worker.isAtEpochEnd
     worker.pendingRows = isComplete ? 0 : count

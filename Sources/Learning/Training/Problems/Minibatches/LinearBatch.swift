@@ -31,18 +31,7 @@ internal import Synchronization
 
     func compute(rowStepSize: Float) -> Bool {
         stepSize = rowStepSize
-        let (derivatives, targets, count) = unsafe (derivatives, targets, chosen.count)
-        @inline(__always) func differentiate(_ loss: LossKind) -> Bool {
-            // Bit patterns are ordered like magnitudes, with NaN last. So the largest shows whether all are finite.
-            var largest: UInt32 = 0
-            for i in 0..<count {
-                unsafe derivatives[i] = loss.derivative(derivatives[i], targets[i])
-                largest = unsafe max(largest, abs(derivatives[i]).bitPattern)
-            }
-            return Float(bitPattern: largest).isFinite
-        }
-        // With a constant loss, the compiler vectorises the loop.
-        return unsafe step.loss == .logistic ? differentiate(.logistic) : differentiate(step.loss)
+        return unsafe step.loss.differentiate(derivatives, targets: targets, count: chosen.count)
     }
 
     func write() {

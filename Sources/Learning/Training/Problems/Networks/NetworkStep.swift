@@ -238,15 +238,3 @@ extension NetworkStep {
         for i in range { unsafe applyToTable(block.nonzeros[i], block.trace(i), stepSize: stepSize) }
     }
 }
-
-extension NetworkStep: TableStep {
-    var denseParameters: Range<Int> { unsafe features * layers.width..<features * layers.width + layers.parameterCount }
-
-    func gradient(of row: Int, _ derivatives: UnsafePointer<Float>, dense: UnsafeMutablePointer<Float>) -> OuterProduct
-    {
-        unsafe dense.update(repeating: 0, count: layers.parameterCount)
-        unsafe layers.addGradient(ofTrace: derivatives, scale: denseShare, to: atomics(dense))
-        let factors = unsafe derivatives + layers.firstDerivatives
-        return unsafe OuterProduct(row, of: rows, times: factors, width: layers.width, weightPrefetch)
-    }
-}

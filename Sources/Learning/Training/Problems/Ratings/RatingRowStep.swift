@@ -152,36 +152,6 @@ internal import Synchronization
         unsafe move(model + biases.item, keepsRows ? derivatives[2] : nil)
     }
 
-    /// Writes the gradient of a rating to `values`: that of the user's factors, of the item's, and of their two biases.
-    /// `runs` gets these four ranges of parameters.
-    @inline(__always) func gradient(
-        of row: Int, error: Float, runs: UnsafeMutablePointer<ParameterRun>, values: UnsafeMutablePointer<Float>
-    ) {
-        let factors = factors(row)
-        let biases = biases(row)
-        let count = shape.factors
-        unsafe runs[0] = ParameterRun(first: factors.user, count: count)
-        unsafe runs[1] = ParameterRun(first: factors.item, count: count)
-        unsafe runs[2] = ParameterRun(first: biases.user, count: 1)
-        unsafe runs[3] = ParameterRun(first: biases.item, count: 1)
-        unsafe factorGradient(
-            model + factors.user, model + factors.item, count, error: error, penalty: penalty, into: values)
-        let ofBias = error * shape.biasUnit
-        unsafe values[2 &* count] = ofBias.addingProduct(penalty, model[biases.user].load(ordering: .relaxed))
-        unsafe values[2 &* count &+ 1] = ofBias.addingProduct(penalty, model[biases.item].load(ordering: .relaxed))
-    }
-
-    /// Adds a multiple of `values`, which are in the order of `gradient`.
-    @inline(__always) func add(_ values: UnsafePointer<Float>, times scale: Float, toParametersOf row: Int) {
-        let factors = factors(row)
-        let biases = biases(row)
-        let count = shape.factors
-        unsafe addNonzeroSteps(values, scale: scale, to: model + factors.user, isShared: true, count: count)
-        unsafe addNonzeroSteps(values + count, scale: scale, to: model + factors.item, isShared: true, count: count)
-        unsafe addProduct(scale, values[2 &* count], to: model + biases.user)
-        unsafe addProduct(scale, values[2 &* count &+ 1], to: model + biases.item)
-    }
-
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let factors = factors(row)
         let biases = biases(row)

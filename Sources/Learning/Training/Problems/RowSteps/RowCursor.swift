@@ -44,6 +44,13 @@
         return current
     }
 
+    /// Takes up to `count` further rows of the current block. Takes none if `step` prefetches row by row.
+    @inline(__always) mutating func takeAdjacent(atMost count: Int, _ step: some RowStep) -> Range<Int> {
+        let first = row
+        if !step.prefetchesByRow { row = min(end, row &+ count) }
+        return unsafe Range(uncheckedBounds: (first, row))
+    }
+
     /// The row that `next` will return.
     @inline(__always) private var following: Int? {
         if row < end { return row }

@@ -65,15 +65,6 @@ extension RowStep {
     case weighted(WeightedStep)
     case adagrad(AdagradStep)
 
-    /// The step, if its model has several weights for each sparse feature.
-    var table: (any TableStep)? {
-        switch self {
-        case .softmax(let step): step
-        case .network(let step): step
-        default: nil
-        }
-    }
-
     /// The step as an existential. Use it only outside hot loops, because calls through it are not specialised.
     var rowStep: any RowStep {
         switch self {

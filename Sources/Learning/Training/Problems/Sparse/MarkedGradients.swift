@@ -17,7 +17,7 @@ final class MarkedGradients: MinibatchGradients, @unchecked Sendable {
     init(_ source: any MinibatchGradients, of problem: any SparseRowProblem) throws(InputError) {
         self.source = source
         self.problem = problem
-        runs = try PageBuffer(count: problem.largestRow.runs)
+        runs = try PageBuffer(count: problem.mostRunsPerRow)
     }
 
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {

@@ -17,14 +17,18 @@ struct RowFactors: ListsGradients {
 
     /// That of the nonzeros, which applying a list still visits.
     var listShape: GradientListShape { problem.listShape }
+    var storedRows: SparseDataset? { problem.train }
 
-    func listGradient(
-        of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
-        _ scratch: UnsafeMutablePointer<Float>
-    ) -> Bool {
-        unsafe problem.scores(at: x, times: scale).listGradient(of: minibatch, into: list, scratch) { row, factor in
-            unsafe list.append(factor.pointee, at: row)
+    func makePass(_ setup: PassSetup) -> any MinibatchPass { problem.makePass(setup) }
+
+    func append(_ gradient: SparseGradient, to list: SparseVector) {
+        let rows = unsafe gradient.rows.pointer
+        let factors = unsafe gradient.factors.elements
+        let pairs = unsafe list.appendPairs(factors.count)
+        for i in 0..<factors.count {
+            unsafe pairs[i] = Pair(index: UInt32(truncatingIfNeeded: rows[i]), value: factors[i])
         }
+        gradient.appendRuns(to: list)
     }
 
     func add(

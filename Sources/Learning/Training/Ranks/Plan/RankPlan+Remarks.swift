@@ -1,5 +1,6 @@
 // Tells the user how a run could send fewer bytes, or make sparse steps, which touch only the parameters of their rows.
 
+internal import Collectives
 internal import Measurement
 internal import Platform
 
@@ -26,14 +27,15 @@ extension RankPlan {
     /// The option that keeps this algorithm from taking sparse steps; nil if no option is to blame.
     private var obstacle: Setting? {
         let rule = run.options.stepRule
-        let storesGradients = store != nil
+        let storesGradients = algorithm is any StoresGradients
         guard storesGradients || algorithm is any StepsSparsely else { return nil }
+        let codec = run.options.algorithm.facts.canUse(.codec) ? exchange.coding?.codec : nil
+        // A dense codec makes the passes, whatever the other options are.
+        if let codec, !codec.readsLists { return nil }
         if let obstacle = run.obstacleToSparseSteps { return obstacle }
-        // The remaining options only hinder algorithms that store gradients or are federated.
-        let takesSparseSteps = listedRows != nil
-        guard !takesSparseSteps, storesGradients || federation != nil else { return nil }
+        // The remaining options only hinder algorithms that store or encode gradients, or are federated.
+        guard !takesSparseSteps, storesGradients || codec != nil || federation != nil else { return nil }
         if let penalty = run.capabilities.listedRows?.listShape.penalty, penalty > 0 { return .l2 }
-        if rule.weightDecay != 0 { return .weightDecay }
-        return rule.clipNorm != nil && federation == nil ? .clipGradient : nil
+        return rule.weightDecay != 0 && codec == nil ? .weightDecay : nil
     }
 }

@@ -15,8 +15,10 @@ final class RankPlan: Sendable {
     var submitting: (any SubmittingAlgorithm)? { algorithm as? any SubmittingAlgorithm }
     /// The problem, if the ranks take sparse steps.
     let listedRows: (any ListsGradients)?
-    /// The form in which gradients wait until they are applied; nil if they do not wait.
-    let store: GradientStore?
+    /// The problem, if gradients wait as a `SparseGradient` until they are applied.
+    let sparseRows: (any SparseRowProblem)?
+    /// The L2 penalty that dense gradients leave out, and that the step adds to their sum; 0 if there is none.
+    let penaltyAfterSum: Float
     /// Nil unless the algorithm is federated.
     let federation: (any FederatedRounds)?
     /// Whether a step is a round of a server and its clients.
@@ -59,7 +61,8 @@ final class RankPlan: Sendable {
         self.federation = federation
         counting = algorithm as? any CountingAlgorithm
         listedRows = (algorithm as? any StepsSparsely)?.listedRows
-        store = (algorithm as? any StoresGradients)?.store
+        sparseRows = (algorithm as? any StoresGradients)?.sparseRows
+        penaltyAfterSum = listedRows == nil ? Float(run.penaltyAfterSum) : 0
         hasRounds = federation != nil || (algorithm as? any RoundLeader)?.minibatchesPerRound != nil
         exchange = algorithm.exchange
         rankCount = algorithm.ranks(workers: run.workers)
@@ -91,6 +94,8 @@ final class RankPlan: Sendable {
         if let processes { try run.check(algorithm, in: processes) }
         try checkWait(computeSeconds: options.clock.computeSeconds)
     }
+
+    var takesSparseSteps: Bool { listedRows != nil || sparseRows != nil }
 
     /// The length of a rank's x and gradient. It is 0 for federated clients, which borrow these buffers.
     func floats(isServer: Bool) -> Int { federation != nil && !isServer ? 0 : workerFloats }

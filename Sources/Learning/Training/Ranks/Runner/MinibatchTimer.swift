@@ -19,30 +19,21 @@ struct MinibatchTimer: @unchecked Sendable {
         let run = plan.run
         let sampler = try run.sampler(ranks.partitions, worker: 0)
         let worker = ranks.workers[0]
-        // A federated client has no buffers of its own, so allocate them for this measurement.
-        let isClient = plan.federation != nil
-        let x = isClient ? try Vector(count: run.problem.parameterCount) : worker.x
-        let gradient = isClient ? try Vector(count: x.count) : worker.gradient
-        if isClient { x.begin(at: try run.startParameters()) }
+        // Federated clients, and workers that push sparse gradients, have no buffers of their own.
+        let hasVectors = worker.x.count > 0
+        let x = hasVectors ? worker.x : try Vector(count: run.problem.parameterCount)
+        if !hasVectors { x.begin(at: try run.startParameters()) }
         team = ranks.evaluators
-
-        /// Computes a sparse gradient into slot 0 of `rows`. The dense `gradient` is only scratch space.
-        func sparsely(_ rows: some PendingGradients) -> () -> Bool {
-            {
-                rows.choose(sampler, 0)
-                return rows.compute(0, at: x, gradient)
-            }
-        }
         if let rows = plan.listedRows {
             let steps = try SparseDescent(rows, for: run)
             computeGradient = { steps.computeGradient(of: sampler, at: x) }
-            return
-        }
-        switch plan.store {
-        case .derivatives(let problem)?: computeGradient = sparsely(try LinearRowGradients(problem, x: x, slots: 1))
-        case .coordinates(let problem)?: computeGradient = sparsely(try SparseGradients(problem, run, sampler))
-        case .vectors?, nil:
-            if isClient { worker.minibatches.source = try run.makeGradients(batchSize: run.options.batchSize) }
+        } else if let problem = plan.sparseRows {
+            let stepper = try SparseStepper(problem, for: run, rank: 0, access: .own, optimizer: nil, makesRuns: true)
+            let gradient = problem.makeGradient()
+            computeGradient = { stepper.compute(gradient, of: sampler, at: x) }
+        } else {
+            let gradient = hasVectors ? worker.gradient : try Vector(count: x.count)
+            if !hasVectors { worker.minibatches.source = try run.makeGradients(batchSize: run.options.batchSize) }
             computeGradient = { worker.minibatches.nextGradient(of: sampler, at: x, into: gradient) }
         }
     }

@@ -29,8 +29,9 @@ final class Minibatches {
     init(_ samplers: [RowSampler], _ plan: RankPlan) throws(InputError) {
         let run = plan.run
         self.samplers = samplers
-        source =
-            samplers.isEmpty || plan.federation != nil ? nil : try run.makeGradients(batchSize: run.options.batchSize)
+        if !samplers.isEmpty && plan.federation == nil {
+            source = try run.makeGradients(batchSize: run.options.batchSize, isBeforePenalty: plan.penaltyAfterSum != 0)
+        }
         hosted = source?.hosted
         sum = try Vector(count: samplers.count > 1 ? run.problem.parameterCount : 0)
         clipNorm = run.options.stepRule.clipNorm

@@ -40,6 +40,8 @@ public final class RankWorker: @unchecked Sendable {
     private let optimizer: (any Optimizer)?
     /// Whether `optimizer` only adds a multiple of the gradient to x.
     private let hasPlainOptimizer: Bool
+    /// See `RankPlan.penaltyAfterSum`.
+    private let penaltyAfterSum: Float
     let recorder: UpdateRecorder
     let pauses: EvaluationPauses
 
@@ -139,6 +141,7 @@ public final class RankWorker: @unchecked Sendable {
             ? nil : try options.stepRule.makeOptimizer(for: 0..<d, keepsRoundingErrors: plan.run.keepsRoundingErrors)
         hasPlainOptimizer =
             optimizer != nil && !plan.run.options.stepRule.needsOptimizer && !plan.run.keepsRoundingErrors
+        penaltyAfterSum = plan.penaltyAfterSum
         if let optimizer { plan.run.keepingState(of: optimizer, for: 0..<d) }
         completed = plan.recording.discardsSteps && !isServer ? try CompletedSteps(parameters: d, sparse) : nil
         recorder = try UpdateRecorder(rank: rank, isServer: isServer, windows: chunks.count, plan.recording)
@@ -335,6 +338,7 @@ public final class RankWorker: @unchecked Sendable {
             sparse.descend(x, stepSize, share: share)
             pauses.scale = Float(sparse.scale)
         }
+        if penaltyAfterSum != 0 { gradient.add(penaltyAfterSum / share, times: x, in: range) }
         optimizer?.descend(x, along: gradient, stepSize, share: share, in: range ?? 0..<x.count)
     }
 

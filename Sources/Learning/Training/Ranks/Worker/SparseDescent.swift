@@ -47,10 +47,12 @@ final class SparseDescent {
     private let parameterCount: Int
     /// The penalty plus the weight decay.
     private let shrinkage: Double
-    private let clipNorm: Double?
+    let stepper: SparseStepper
+    private let computed: SparseGradient
+    /// Whether the model exceeds the cache, so that the rows after a minibatch are prefetched, too.
+    private let looksAhead: Bool
     /// Nil for plain SGD. With an optimizer, `shrinkage` is 0.
     private let optimizer: ListOptimizer?
-    private let scratch: PageBuffer<Float>
     /// Adds up entries of equal index. If nil, an index may occur several times in a list.
     private var merger: (sorter: SparseSorter, unmerged: SparseVector)?
 
@@ -60,16 +62,15 @@ final class SparseDescent {
         self.problem = problem
         parameterCount = run.problem.parameterCount
         shrinkage = shape.penalty + run.options.stepRule.weightDecay
-        clipNorm = run.options.stepRule.clipNorm
+        stepper = try SparseStepper(listing: problem, for: run)
+        computed = problem.makeGradient()
+        looksAhead = CoreCache.isExceeded(byParameters: parameterCount)
         optimizer = try run.options.stepRule.makeSparseOptimizer(parameters: parameterCount).map {
             ListOptimizer(run.keepingState(of: $0), parameters: run.problem.parameterCount)
         }
         usualEntries = Int(Double(batchSize) * shape.entriesPerRow) + 1
         own = SparseVector(width: shape.width)
         gradient = own
-        scratch = try PageBuffer(count: shape.scratchCount)
-        // Clipping needs the gradient's norm, for which each parameter must have a single entry.
-        if clipNorm != nil || batchSize > RunPlan.mostUnmergedRows { mergeEntries() }
     }
 
     /// Continues with a model that is `scale` times x.
@@ -90,40 +91,32 @@ final class SparseDescent {
 
     /// Computes the gradient of the next rows of `sampler`. If it is not finite, empties it and returns false.
     func computeGradient(of sampler: RowSampler, at x: Vector) -> Bool {
-        sampler.advance()
-        return computeGradient(ofChosenRows: sampler, weight: Float(sampler.weight), at: x)
+        computed.begin(withNextRowsOf: sampler)
+        return finishGradient(of: sampler, at: x)
     }
 
     /// The same for the rows that `sampler` has chosen already.
-    func computeGradient(ofChosenRows sampler: RowSampler, weight: Float, at x: Vector) -> Bool {
-        gradient = own
-        // The rows after the minibatch are passed along for prefetching.
-        return unsafe withUnsafeTemporaryAllocation(of: Int.self, capacity: WeightedRows.lookahead) { room in
-            let upcoming = unsafe UnsafeBufferPointer(rebasing: room[..<sampler.peek(into: room)])
-            return unsafe sampler.chosen.withUnsafeBufferPointer {
-                let rows = unsafe WeightedRows(chosen: $0, weight: weight, upcoming: upcoming)
-                return unsafe listGradient(of: rows, at: x, into: own)
-            }
-        }
+    func computeGradient(ofChosenRows sampler: RowSampler, weight: Double, at x: Vector) -> Bool {
+        unsafe sampler.chosen.withUnsafeBufferPointer { unsafe computed.begin($0, weight: weight) }
+        return finishGradient(of: sampler, at: x)
     }
 
-    /// Replaces `list` by the clipped gradient of some rows. If it is not finite, empties it and returns false.
-    func listGradient(of rows: WeightedRows, at x: Vector, into list: SparseVector) -> Bool {
-        let terms = merger?.unmerged ?? list
+    private func finishGradient(of sampler: RowSampler, at x: Vector) -> Bool {
+        if looksAhead { unsafe computed.expect(sampler.peek) }
+        unsafe stepper.read(computed, at: atomics(x.floats.baseAddress!), times: Float(scale))
+        let isFinite = stepper.finish(computed)
+        list(computed)
+        return isFinite
+    }
+
+    /// Makes a finished gradient of `stepper` the one of the next step.
+    func list(_ finished: SparseGradient) {
+        gradient = own
+        let terms = merger?.unmerged ?? own
         terms.removeAll()
-        let floats = unsafe x.floats.baseAddress!
-        guard unsafe problem.listGradient(of: rows, at: floats, times: Float(scale), into: terms, scratch.pointer)
-        else {
-            list.removeAll()
-            return false
-        }
-        unsafe merger?.sorter.sort(terms.entries, into: list)
-        if let clipNorm {
-            // The limit applies to the gradient without the worker's weight.
-            let norm = unsafe list.entries.sumOfSquares.squareRoot() / Double(rows.weight)
-            if norm > clipNorm { list.scale(by: Float(clipNorm / norm)) }
-        }
-        return true
+        finished.applyDivisor()
+        problem.append(finished, to: terms)
+        unsafe merger?.sorter.sort(terms.entries, into: own)
     }
 
     /// Shrinks the model, and moves it by one step along `multiplier` times `gradient`.

@@ -25,15 +25,12 @@
 // additions or a count of lost writes to the step that these loops take.
 //
 // The second way has one loop, `GradientLoop` in GradientHogwildTrainer.swift. It reads, computes and writes through
-// the first `WorkerGradient` that fits. Those that copy nothing are not used with `atomic=yes`, or to measure the
-// gradient error.
+// the first `WorkerGradient` that fits:
 //
-//     for                                           it uses                  which copies
-//     single sparse rows of a softmax or network    TableWorkerGradient      no parameters
-//     single ratings                                RatingWorkerGradient     no parameters
-//     other steps that skip the zeros of rows       SparseWorkerGradient     the parameters of its rows
-//     plain steps of a dense network                BatchWorkerGradient      no parameters
-//     all other steps                               DenseWorkerGradient      the whole model
+//     for                                           it uses                  which keeps
+//     steps that skip the zeros of rows             SparseWorkerGradient     a `SparseGradient`
+//     plain steps of a dense network                BatchWorkerGradient      no gradient
+//     all other steps                               DenseWorkerGradient      a copy of the model, and a dense gradient
 
 internal import DataRows
 internal import Measurement

@@ -154,22 +154,3 @@ final class DelayProbe: @unchecked Sendable {
         }
     }
 }
-
-/// Wraps `PendingGradients`, and passes each step to a probe. Loops without a probe use the unwrapped type and pay
-/// nothing for it.
-struct ProbedGradients: PendingGradients {
-    let wrapped: any PendingGradients
-    let probe: DelayProbe
-
-    func choose(_ sampler: RowSampler, _ slot: Int) -> Int { wrapped.choose(sampler, slot) }
-    func compute(_ slot: Int, at x: Vector, _ zeros: Vector) -> Bool { wrapped.compute(slot, at: x, zeros) }
-
-    func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe) {
-        wrapped.compareGradients(slot, at: x, probe)
-    }
-
-    func descend(_ x: Vector, _ stepSize: Float, _ slot: Int) {
-        probe.note(x, stepSize: stepSize)
-        wrapped.descend(x, stepSize, slot)
-    }
-}

@@ -10,8 +10,8 @@ package import Platform
 /// SGD with prescribed delays: x_(t+1) = x_t - gamma g(x_(t - tau_t)). One worker keeps its past models, and so
 /// reproduces exactly what asgd would do with these delays.
 ///
-/// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past
-/// model, too. On a large sparse model, a small penalty acts on the current model instead: see `listedRows`.
+/// If step t has no model that is tau_t steps old, its delay is t. On dense rows, the penalty's gradient is
+/// computed at the past model, too. On sparse rows, the penalty is spread over the rows, as in asgd.
 ///
 /// With a constant delay tau, gamma must be below 2 sin(pi / (4 tau + 2)) / L, where L is the largest curvature.
 package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComparing, StoresGradients {
@@ -41,7 +41,7 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
     let delayed: DelayedStep
     /// The number of steps at which `DelayProbe` checks Lemma 4.2.1.
     private let probes: Int
-    let store: GradientStore
+    let sparseRows: (any SparseRowProblem)?
     private let plan: RunPlan
     private let gradientProbe: GradientProbe?
 
@@ -64,9 +64,12 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
                 at: settings.place, found: "probes with an optimizer, momentum or weight decay",
                 expected: "plain SGD steps, which Lemma 4.2.1 assumes")
         }
-        store = run.storeOfDelayedGradients
         plan = run
         gradientProbe = run.options.attached.gradientProbe
+        // The probe of the gradient error needs the gradient before it is clipped, and so the past model. Lemma 4.2.1
+        // is about the whole penalty.
+        let needsPastModels = gradientProbe != nil && run.options.stepRule.clipNorm != nil
+        sparseRows = needsPastModels ? nil : run.steppedRows(spreadsPenalty: probes == 0)
     }
 
     /// Nothing is sent. The exchange is marked asynchronous so that unrecorded staleness is not reported as 0.
@@ -88,7 +91,7 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
         var probe: DelayProbe?
         /// What is stored to create the delays. With sparse gradients, these are the gradients that are not applied
         /// yet. With dense gradients, the past models are stored instead.
-        var gradients: SparseGradients?
+        var gradients: PendingGradients?
         var models: [Vector] = []
     }
 
@@ -98,36 +101,34 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
             let steps = plan.steps(of: self).total
             state.probe = try DelayProbe(count: probes, steps: steps, read: { $0 - delay($0) }, plan)
         }
-        switch store {
-        case .derivatives: break
-        case .coordinates(let problem):
-            state.gradients = try makeGradients(problem, worker.sampler, slots: versionCount)
-        case .vectors:
-            if let steps = worker.sparse {
-                // `run` creates the `PendingLists`. Count their estimated size here.
-                let entryBytes = MemoryLayout<Float>.stride * (steps.own.width + 2)
-                let overheadBytes = 128
-                try MemoryCount.add(entryBytes * steps.usualEntries + overheadBytes, times: versionCount)
-            } else {
-                state.models = try worker.makeVectors(versionCount)
-            }
+        let sparse: (rows: any ListsGradients, stepper: SparseStepper)
+        if let sparseRows {
+            sparse = (sparseRows, try makeStepper(sparseRows))
+        } else if let listedRows, let lists = worker.sparse {
+            sparse = (listedRows, lists.stepper)
+        } else {
+            state.models = try worker.makeVectors(versionCount)
+            return state
         }
+        // On average, as many gradients wait as a step is delayed. The limit keeps the count within `Int`.
+        let waiting = min(versionCount, 2 * Int(min(law.mean, 0x1p60)) + 2)
+        try MemoryCount.add(plan.usualGradientBytes(of: sparse.rows), times: waiting)
+        state.gradients = try PendingGradients(
+            sparse.rows, sparse.stepper, lists: worker.sparse, batch: plan.options.batchSize, slots: versionCount)
         return state
     }
 
-    private func makeGradients(_ problem: any SparseRowProblem, _ sampler: RowSampler, slots: Int) throws(InputError)
-        -> SparseGradients
-    {
+    private func makeStepper(_ problem: any SparseRowProblem) throws(InputError) -> SparseStepper {
         let optimizer = try plan.options.stepRule.makeSparseOptimizer(parameters: problem.parameterCount)
         if let optimizer { plan.keepingState(of: optimizer) }
-        return try SparseGradients(problem, plan, sampler, slots: slots, optimizer: optimizer)
+        return try SparseStepper(problem, for: plan, rank: 0, access: .own, optimizer: optimizer)
     }
 
     /// Whether the gradient error can be measured. A stored sparse gradient cannot be compared with a fresh one of the
-    /// same rows if it is clipped, or has a penalty.
+    /// same rows if it includes a penalty, as it does for an optimizer or for a network's dense part.
     var comparesGradients: Bool {
-        guard case .coordinates(let problem) = store else { return true }
-        return problem.hasSparseGradients && plan.options.stepRule.clipNorm == nil
+        guard let sparseRows, !sparseRows.hasSparseGradients else { return true }
+        return !plan.options.stepRule.needsOptimizer && plan.capabilities.layers == nil
     }
 
     /// The two sides of Lemma 4.2.1, each averaged over the sampled steps, and the Lipschitz constant L.
@@ -149,17 +150,7 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let probe = state.probe
-        func runSparse(_ gradients: some PendingGradients) throws {
-            guard let probe else { return try run(worker, gradients, over: communicator) }
-            try run(worker, ProbedGradients(wrapped: gradients, probe: probe), over: communicator)
-        }
-        if case .derivatives(let problem) = store {
-            return try runSparse(LinearRowGradients(problem, x: worker.x, slots: versionCount))
-        }
-        if let gradients = state.gradients { return try runSparse(gradients) }
-        if let steps = worker.sparse {
-            return try runSparse(PendingLists(worker, steps, batch: plan.options.batchSize, slots: versionCount))
-        }
+        if let gradients = state.gradients { return try run(worker, gradients, probe, over: communicator) }
         // Dense gradients: keep a ring of past models, and put the old model into x while its gradient is computed.
         let models = state.models
         func slot(_ t: UInt64) -> Int { Int(t % UInt64(models.count)) }
@@ -188,7 +179,9 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
 
     /// The loop for sparse gradients. It stores gradients instead of past models: at model version t, it computes the
     /// gradients of all steps that read version t.
-    private func run(_ worker: RankWorker, _ gradients: some PendingGradients, over communicator: Communicator) throws {
+    private func run(
+        _ worker: RankWorker, _ gradients: PendingGradients, _ probe: DelayProbe?, over communicator: Communicator
+    ) throws {
         let slots = versionCount
         var pending = PendingSteps(count: slots)
         var areFinite = [Bool](repeating: true, count: slots)
@@ -207,9 +200,7 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
             let current = pending.now
             if keepsLog { seconds[current] = communicator.now }
             while let reader = pending.takeReader() {
-                areFinite[reader] = worker.minibatches.timed {
-                    gradients.compute(reader, at: worker.x, worker.gradient)
-                }
+                areFinite[reader] = worker.minibatches.timed { gradients.compute(reader, at: worker.x) }
             }
             // A modelled clock charges for a gradient in the step that applies it.
             if communicator.isModel {
@@ -220,7 +211,9 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
             if let gradientProbe, gradientProbe.isSampled(step.t) {
                 gradients.compareGradients(current, at: worker.x, gradientProbe)
             }
-            gradients.descend(worker.x, delayed.size(step.size, tau: UInt64(pending.delay)), current)
+            let size = delayed.size(step.size, tau: UInt64(pending.delay))
+            probe?.note(worker.x, stepSize: size)
+            gradients.descend(worker, size, current)
             worker.recordUpdate(read: step.t - UInt64(pending.delay), t: step.t, readSeconds: seconds[pending.read])
             pending.advance()
         }
@@ -228,18 +221,11 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
 }
 
 extension DelayedSGD: StepsSparsely {
-    /// The problem, if gradients are stored as lists of nonzeros. The penalty then acts on the current model, as `asgd`
-    /// does on sparse rows. That changes a step by about gamma l2 tau of its length, so l2 tau must be tiny, or l2 far
-    /// below L: a stable step has gamma tau below 1.6 / L.
+    /// The problem, if gradients are applied as lists, which keeps weight decay and importance sampling sparse. Their
+    /// penalty would act on the current model, so they must have none.
     var listedRows: (any ListsGradients)? {
-        guard case .vectors = store, plan.hasLargeModel, probes == 0, gradientProbe == nil,
-            let rows = plan.listedRows()
-        else { return nil }
-        let penalty = rows.listShape.penalty
-        let isTinyOverDelay = penalty * law.mean <= 1e-3
-        if isTinyOverDelay { return rows }
-        let isFarBelowCurvature = penalty * plan.problem.automaticStepSize <= 0.01
-        return isFarBelowCurvature ? rows : nil
+        guard sparseRows == nil, probes == 0, gradientProbe == nil, let rows = plan.listedRows() else { return nil }
+        return rows.listShape.penalty == 0 ? rows : nil
     }
 }
 
@@ -252,21 +238,13 @@ extension DelayedSGD: TwinnedByRanks, DelayingOwnGradients {
     }
 
     func freshUpdate(of x: Vector, _ samplers: [RowSampler], _ ranks: RankPlan) throws(InputError) -> FreshUpdate {
-        switch store {
-        case .derivatives(let problem):
-            return try FreshUpdate(of: x, samplers) { _ throws(InputError) in
-                try LinearRowGradients(problem, x: x, slots: 1)
-            }
-        case .coordinates(let problem):
-            return try FreshUpdate(of: x, samplers) { sampler throws(InputError) in
-                try makeGradients(problem, sampler, slots: 1)
-            }
-        case .vectors:
-            let optimizer = try plan.options.stepRule.makeOptimizer(
-                for: 0..<x.count, keepsRoundingErrors: plan.keepsRoundingErrors)
-            return try FreshUpdate(of: x, samplers, ranks) { gradient, stepSize in
-                optimizer.descend(x, along: gradient, stepSize, share: 1, in: 0..<x.count)
-            }
+        if let sparseRows {
+            return try FreshUpdate(of: x, samplers, sparseRows) { _ throws(InputError) in try makeStepper(sparseRows) }
+        }
+        let optimizer = try plan.options.stepRule.makeOptimizer(
+            for: 0..<x.count, keepsRoundingErrors: plan.keepsRoundingErrors)
+        return try FreshUpdate(of: x, samplers, ranks) { gradient, stepSize in
+            optimizer.descend(x, along: gradient, stepSize, share: 1, in: 0..<x.count)
         }
     }
 }

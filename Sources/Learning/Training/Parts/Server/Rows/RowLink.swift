@@ -35,15 +35,15 @@ internal import Platform
     private var isFinite = true
     private var isWindowClosed = false
 
-    /// `link` must have read the model for its first row.
-    init(_ link: SparseLink, lock: Lock) {
+    init(_ link: ServerLink, _ first: FirstRow, lock: Lock) {
         worker = link.worker
         sampler = worker.sampler
         window = link.server
-        unsafe step = link.steps.modelStep
-        prefetchesWeights = link.steps.prefetchesWeights
-        (row, prediction) = link.steps.nextRowAndPrediction
-        readVersion = link.readVersion
+        unsafe step = first.server.step
+        prefetchesWeights = CoreCache.isExceeded(byParameters: window.count)
+        row = first.row
+        prediction = first.prediction
+        readVersion = first.version
         self.lock = lock
     }
 
@@ -91,32 +91,52 @@ internal import Platform
     func finish() {}
 }
 
+/// A worker's first row, and its prediction at a `version` of the server's model.
+struct FirstRow {
+    let server: RowServer
+    let row: Int
+    let prediction: Float
+    let version: UInt64
+
+    init(_ link: ServerLink, _ problem: LinearProblem, _ penalty: RowPenalty?) throws {
+        let row = link.worker.sampler.nextRow()
+        let floats = unsafe problem.train.rows.rowOffsets[row + 1] - problem.train.rows.rowOffsets[row]
+        var found: (server: RowServer, prediction: Float)?
+        version = try link.server.pull(floats: floats + problem.listShape.denseCount) { x in
+            let server = unsafe RowServer(link, problem, penalty, x: x)
+            found = unsafe (server, server.step.prediction(row))
+        }
+        (server, prediction) = found!
+        self.row = row
+        link.worker.readsFollowUpdates(from: version)
+    }
+}
+
 extension GradientServerAlgorithm where Self: ServerLoop {
     /// Runs the algorithm's loop over the fastest link that suits the run.
     func runLoop(_ worker: RankWorker, _ gradients: OutgoingGradients, over communicator: Communicator) throws {
         var link = try connect(worker, gradients, over: communicator)
-        guard plan.updatesByRows(layout, store), let sparse = link as? SparseLink else { return try loop(&link) }
-        try sparse.pull()
-        let server = RowServer(sparse)
+        guard plan.updatesByRows(layout), let problem = plan.capabilities.linear,
+            let step = link.step as? SparseServerStep
+        else { return try loop(&link) }
+        let first = try unsafe FirstRow(link, problem, step.stepper.penalty)
         if let board = layout.board {
             // The workers delegate. The serving worker hardly ever frees the lock, so all must finish their first read.
             try communicator.barrier()
-            try runLoop(sparse, DelegatedRowLock(server, board, longestRow: sparse.steps.longestRow))
-        } else if worker.workers == 1 {
-            try runLoop(sparse, SoleRowLock(server: server))
+            try runLoop(link, first, DelegatedRowLock(first.server, board, longestRow: problem.train.longestRow))
         } else {
-            unsafe try runLoop(sparse, SharedRowLock(server: server, coordinates: sparse.steps.coordinateMemory))
+            try runLoop(link, first, SharedRowLock(server: first.server, isAlone: worker.workers == 1))
         }
         // The loop uses pointers into memory that `link` refers to.
         withExtendedLifetime(link) {}
     }
 
-    private func runLoop<Lock: RowLock>(_ link: SparseLink, _ lock: Lock) throws {
+    private func runLoop<Lock: RowLock>(_ link: ServerLink, _ first: FirstRow, _ lock: Lock) throws {
         @inline(never) func run<RowLoss: Loss>(_: RowLoss.Type) throws {
-            var rowLink = RowLink<RowLoss, Lock>(link, lock: lock)
+            var rowLink = RowLink<RowLoss, Lock>(link, first, lock: lock)
             try loop(&rowLink)
         }
-        switch unsafe link.steps.modelStep.loss {
+        switch unsafe first.server.step.loss {
         case .logistic: try run(LogisticLoss.self)
         case .hinge: try run(HingeLoss.self)
         case .squared: try run(SquaredLoss.self)

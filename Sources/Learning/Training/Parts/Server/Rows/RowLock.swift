@@ -1,6 +1,8 @@
 // Applies the gradient of one sparse row atomically, and reads the model for the next row. The worker's thread uses
 // this code.
 
+internal import DataRows
+internal import Kernels
 internal import Losses
 internal import Messaging
 
@@ -31,14 +33,16 @@ protocol RowLock {
     let divisor: Float
     private let delayed: DelayedStep
 
-    /// `link` must have read the model.
-    init(_ link: SparseLink) {
+    /// The server of `link`, whose vector is `x`.
+    init(_ link: ServerLink, _ problem: LinearProblem, _ penalty: RowPenalty?, x: Vector) {
         worker = link.worker
         rank = worker.rank
         window = DirectWindow(link.server)
-        unsafe step = link.steps.modelStep
-        divisor = link.steps.divisor
-        delayed = link.delayed
+        unsafe step = LinearStep(
+            objective: problem.objective, features: problem.train.featureCount, rows: problem.train.rows,
+            model: atomics(x.floats.baseAddress!), penaltyWeights: penalty?.shares, dither: penalty?.dither)
+        divisor = SparseGradient.divisor(rows: 1, weight: worker.sampler.weight)
+        delayed = link.algorithm.delayed
     }
 
     /// The step size of one row, given the scheduled size `gamma`, the staleness `tau` and its worker's `divisor`.
@@ -49,42 +53,28 @@ protocol RowLock {
     }
 }
 
-/// The lock of a worker that is alone. Its updates follow each other, and no other core needs the model.
-struct SoleRowLock: RowLock {
-    let server: RowServer
-
-    @inline(__always) func apply(_ update: RowUpdate, waitStamp: UInt64) -> (t: UInt64, prediction: Float)? {
-        server.window.lockAlone()
-        defer { server.window.unlockAlone() }
-        guard let t = server.window.beginUpdate(of: 0) else { return nil }
-        let gamma = server.worker.stepSize(ofNextUpdate: t)
-        let size = server.stepSize(gamma, tau: t &- update.readVersion, divisor: server.divisor)
-        unsafe server.step.apply(update.row, derivative: update.derivative, stepSize: size)
-        return unsafe (t, server.step.prediction(update.nextRow))
-    }
-}
-
 /// Each worker takes the window's lock itself, so the model's cache lines travel with the lock.
-@safe struct SharedRowLock: RowLock {
+struct SharedRowLock: RowLock {
     let server: RowServer
-    /// Room for the weights of the longest row.
-    let coordinates: UnsafeMutablePointer<Float>
+    /// Whether no other core needs the lock and the model.
+    let isAlone: Bool
 
     @inline(__always) func apply(_ update: RowUpdate, waitStamp: UInt64) -> (t: UInt64, prediction: Float)? {
         let step = unsafe server.step
-        server.window.lock()
-        server.worker.endWait(waitStamp)
-        // Prefetch both rows' weights for writing, so that the waits overlap. They take most of an update's time.
-        unsafe step.claim(update.row)
-        unsafe step.claim(update.nextRow)
-        let t = server.window.beginUpdate(of: server.rank)
-        if let t {
-            let gamma = server.worker.stepSize(ofUpdate: t)
-            let size = server.stepSize(gamma, tau: t &- update.readVersion, divisor: server.divisor)
-            unsafe step.apply(update.row, derivative: update.derivative, stepSize: size)
-            _ = unsafe step.read(update.nextRow, into: coordinates) as Int
+        if isAlone {
+            server.window.lockAlone()
+        } else {
+            server.window.lock()
+            server.worker.endWait(waitStamp)
+            // Prefetch both rows' weights for writing, so that the waits overlap. They take most of an update's time.
+            unsafe step.claim(update.row)
+            unsafe step.claim(update.nextRow)
         }
-        server.window.unlock()
-        return t.map { unsafe ($0, step.prediction(update.nextRow, from: coordinates)) }
+        defer { if isAlone { server.window.unlockAlone() } else { server.window.unlock() } }
+        guard let t = server.window.beginUpdate(of: server.rank) else { return nil }
+        let gamma = isAlone ? server.worker.stepSize(ofNextUpdate: t) : server.worker.stepSize(ofUpdate: t)
+        let size = server.stepSize(gamma, tau: t &- update.readVersion, divisor: server.divisor)
+        unsafe step.apply(update.row, derivative: update.derivative, stepSize: size)
+        return unsafe (t, step.prediction(update.nextRow))
     }
 }

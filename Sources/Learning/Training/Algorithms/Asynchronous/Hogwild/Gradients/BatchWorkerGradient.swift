@@ -3,7 +3,7 @@
 internal import Platform
 
 /// Lets a problem's `BatchStep` make the updates, which needs no copy of the model and no gradient.
-final class BatchWorkerGradient: UncopiedGradient {
+final class BatchWorkerGradient: WorkerGradient {
     private let worker: SharedWorker
     private let step: any BatchStep
 
@@ -23,4 +23,14 @@ final class BatchWorkerGradient: UncopiedGradient {
 
     func compute(rows: Int, stepSize: Float) -> Bool { step.compute(rowStepSize: stepSize / Float(rows)) }
     func write() { step.write() }
+
+    var readsWhileComputing: Bool { true }
+    var watched: (writes: UInt64, lost: UInt64) { (0, 0) }
+
+    var copies: (read: UnsafeMutablePointer<Float>, again: UnsafeMutablePointer<Float>) {
+        preconditionFailure("the gradient error needs `DenseWorkerGradient`")
+    }
+
+    func scaleStep(by factor: Float) { preconditionFailure("a step that depends on tau needs `DenseWorkerGradient`") }
+    func readAgain() { preconditionFailure("the gradient error needs `DenseWorkerGradient`") }
 }

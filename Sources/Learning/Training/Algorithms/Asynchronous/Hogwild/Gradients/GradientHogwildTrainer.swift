@@ -121,14 +121,8 @@ private final class GradientLoop {
         self.worker = worker
         gradientProbe = run.plan.options.attached.gradientProbe
         // Take the first kind of gradient that supports the run. The last one supports all runs.
-        let hasSingleSparseRows = run.sparsity?.stepsAlongRows == true
         let stepDependsOnTau = worker.delay != nil
-        let needsNoCopy = hasSingleSparseRows && !isAtomic && !stepDependsOnTau
-        if needsNoCopy, let table = try TableWorkerGradient(worker, run) {
-            gradient = table
-        } else if needsNoCopy, let rating = try RatingWorkerGradient(worker, run) {
-            gradient = rating
-        } else if let problem = run.sparsity?.sparseRows {
+        if let problem = run.sparsity?.sparseRows {
             gradient = try SparseWorkerGradient(problem, worker, run, isAtomic: isAtomic)
         } else if !stepDependsOnTau, let batch = try BatchWorkerGradient(worker, run, isAtomic: isAtomic) {
             gradient = batch

@@ -1,8 +1,8 @@
 // Defines the stages of an update of Hogwild that has a whole gradient. The worker's thread uses this code.
 
-/// One worker's copy of the model and its gradient. The minibatch is the first `rows` of `SharedWorker.batchRows`.
+/// One worker's gradient. The minibatch is the first `rows` of `SharedWorker.batchRows`.
 protocol WorkerGradient: AnyObject {
-    /// Copies the minibatch's parameters from the shared model. `upcoming` is the row after the minibatch, if known.
+    /// Reads the minibatch's parameters from the shared model. `upcoming` is the row after the minibatch, if known.
     func read(rows: Int, upcoming: Int?)
     /// Computes the step, with clipping and the optimizer. Returns false if the gradient is not finite.
     func compute(rows: Int, stepSize: Float) -> Bool
@@ -19,19 +19,4 @@ protocol WorkerGradient: AnyObject {
     var readsWhileComputing: Bool { get }
     /// For a host program's model: the writes that were watched, and how many of them overwrote another worker's.
     var watched: (writes: UInt64, lost: UInt64) { get }
-}
-
-/// A gradient that is computed straight from the shared model. It cannot measure the gradient error, or scale its step.
-protocol UncopiedGradient: WorkerGradient {}
-
-extension UncopiedGradient {
-    var readsWhileComputing: Bool { true }
-    var watched: (writes: UInt64, lost: UInt64) { (0, 0) }
-
-    var copies: (read: UnsafeMutablePointer<Float>, again: UnsafeMutablePointer<Float>) {
-        preconditionFailure("the gradient error needs `SparseWorkerGradient`")
-    }
-
-    func scaleStep(by factor: Float) { preconditionFailure("a step that depends on tau needs a copied gradient") }
-    func readAgain() { preconditionFailure("the gradient error needs `SparseWorkerGradient`") }
 }

@@ -1,4 +1,4 @@
-// Defines how an optimizer takes part in a step along a sparse gradient.
+// Defines the form in which an optimizer gets a sparse gradient.
 
 internal import Kernels
 
@@ -21,13 +21,4 @@ internal import Kernels
     @inline(__always) mutating func lookAhead() {
         unsafe later = UnsafeBufferPointer(rebasing: runs.dropFirst(Self.prefetchDistance))
     }
-}
-
-/// An optimizer that needs only the nonzeros of a gradient.
-protocol GradientConverter: AnyObject {
-    /// The state. With n floats per parameter, those of parameter j are in the cache line of `state[n * j]`.
-    var state: SharedParameters { get }
-
-    /// Replaces the whole gradient of one step by the direction of that step, and updates the state.
-    func convert(_ gradient: GradientRuns)
 }
