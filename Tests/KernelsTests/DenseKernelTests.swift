@@ -58,6 +58,13 @@ import Testing
         #expect(agree(slopes(z) { geluBackward($0, $1, count: $2) }, slope(gelu)))
     }
 
+    @Test func `a saturated tanh has the derivative 0`() {
+        let z: [Float] = [-.infinity, -1e30, -20, -10, 10, 20, 1e30, .infinity]
+        let values = map(z) { Kernels.tanh(into: $0, $1, count: $2) }
+        #expect(values == [-1, -1, -1, -1, 1, 1, 1, 1])
+        #expect(slopes(values) { tanhBackward($0, values: $1, count: $2) }.allSatisfy { $0 == 0 })
+    }
+
     @Test func `activations pass NaN on and end in their limits`() {
         let z: [Float] = [.nan, -1e30, 1e30]
         let gelu = map(z) { Kernels.gelu(into: $0, $1, count: $2) }

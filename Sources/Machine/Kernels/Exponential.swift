@@ -35,9 +35,7 @@ package func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
 /// precise near 0, too, where a formula with exp suffers from cancellation.
 @inlinable @inline(__always)
 package func hyperbolicTangent(_ x: SIMD8<Float>) -> SIMD8<Float> {
-    let atLeastLowest = x.replacing(with: -7.905_311, where: x .< -7.905_311)
-    let clamped = atLeastLowest.replacing(with: 7.905_311, where: atLeastLowest .> 7.905_311)
-    let square = clamped * clamped
+    let square = x * x
     var p = SIMD8<Float>(repeating: 2.000_187_904_8e-13).addingProduct(square, -2.760_768_477_4e-16)
     p = SIMD8(repeating: -8.604_671_522_1e-11).addingProduct(square, p)
     p = SIMD8(repeating: 5.122_297_090_4e-8).addingProduct(square, p)
@@ -47,7 +45,11 @@ package func hyperbolicTangent(_ x: SIMD8<Float>) -> SIMD8<Float> {
     var q = SIMD8<Float>(repeating: 1.185_347_056_9e-4).addingProduct(square, 1.198_258_394_7e-6)
     q = SIMD8(repeating: 2.268_434_632_4e-3).addingProduct(square, q)
     q = SIMD8(repeating: 4.893_525_185_5e-3).addingProduct(square, q)
-    return clamped * p / q
+    let ratio = x * p / q
+    // The result is exactly 1 or -1 once it saturates, so that the derivative 1 - tanh^2 is 0 and never negative.
+    let saturation: Float = 7.905_311
+    let atMostOne = ratio.replacing(with: 1, where: (x .>= saturation) .| (ratio .> 1))
+    return atMostOne.replacing(with: -1, where: (x .<= -saturation) .| (atMostOne .< -1))
 }
 
 /// target[i] = body(a[i], b[i]) for `count` elements, eight at a time. `target` may be `a` or `b`, but must not overlap

@@ -24,4 +24,12 @@ import Testing
             #expect(!StampClock.isTrusted(kernelClocks: offered))
         }
     }
+
+    @Test func `the counter needs both RDTSCP and a constant rate`() {
+        let rdtscp: UInt32 = 1 << 27
+        let constantRate: UInt32 = 1 << 8
+        #expect(StampClock.hasUsableCounter(extendedFeatures: rdtscp, powerFeatures: constantRate))
+        #expect(!StampClock.hasUsableCounter(extendedFeatures: ~rdtscp, powerFeatures: .max))
+        #expect(!StampClock.hasUsableCounter(extendedFeatures: .max, powerFeatures: ~constantRate))
+    }
 }

@@ -189,16 +189,25 @@ static inline int relaxed_has_avx512(void) {
 #endif
 }
 
-/// Whether the time-stamp counter has a constant rate, independent of the core's frequency and power state (CPUID 0x80000007, EDX bit 8).
+/// Whether a processor with these feature words has a usable time-stamp counter. It needs the instruction RDTSCP (CPUID 0x80000001, EDX bit 27),
+/// which a hypervisor may hide. It also needs a rate that is independent of the core's frequency and power state (CPUID 0x80000007, EDX bit 8).
+static inline int relaxed_describes_usable_counter(uint32_t extended_features, uint32_t power_features) {
+    return (extended_features >> 27 & 1) && (power_features >> 8 & 1);
+}
+
+/// Whether this processor has a usable time-stamp counter.
 static inline int relaxed_has_invariant_counter(void) {
 #if defined(__x86_64__)
-    uint32_t a = 0x80000000u, b, c = 0, d;
-    __asm__("cpuid" : "+a"(a), "=b"(b), "+c"(c), "=d"(d));
+    uint32_t a = 0x80000000u, b, c = 0, extended_features, power_features;
+    __asm__("cpuid" : "+a"(a), "=b"(b), "+c"(c), "=d"(extended_features));
     if (a < 0x80000007u) return 0;
+    a = 0x80000001u;
+    c = 0;
+    __asm__("cpuid" : "+a"(a), "=b"(b), "+c"(c), "=d"(extended_features));
     a = 0x80000007u;
     c = 0;
-    __asm__("cpuid" : "+a"(a), "=b"(b), "+c"(c), "=d"(d));
-    return d >> 8 & 1;
+    __asm__("cpuid" : "+a"(a), "=b"(b), "+c"(c), "=d"(power_features));
+    return relaxed_describes_usable_counter(extended_features, power_features);
 #else
     return 0;
 #endif

@@ -4,8 +4,8 @@ public import CPlatformShims
 
 /// A clock that counts in ticks. Timestamps from different cores can be compared.
 ///
-/// It is the time-stamp counter if the processor guarantees a constant rate and the kernel still lists the counter as a
-/// clock. Otherwise it is the monotonic clock, whose ticks are nanoseconds.
+/// It is the time-stamp counter if the processor has RDTSCP and guarantees a constant rate, and if the kernel still
+/// lists the counter as a clock. Otherwise it is the monotonic clock, whose ticks are nanoseconds.
 @usableFromInline @frozen package struct StampClock: Sendable {
     package enum Source: String, Codable, Sendable {
         case timeStampCounter = "time-stamp counter"
@@ -60,6 +60,11 @@ public import CPlatformShims
     package static func isTrusted(kernelClocks: String?) -> Bool {
         relaxed_has_invariant_counter() != 0
             && (kernelClocks ?? "").split(whereSeparator: \.isWhitespace).contains("tsc")
+    }
+
+    /// Whether a processor has a usable counter, given the register EDX of CPUID 0x80000001 and of 0x80000007.
+    package static func hasUsableCounter(extendedFeatures: UInt32, powerFeatures: UInt32) -> Bool {
+        relaxed_describes_usable_counter(extendedFeatures, powerFeatures) != 0
     }
 
     private static var kernelClocks: String? {
