@@ -46,7 +46,13 @@ package enum NumberText {
         format("%.*e", digits - 1, value)
     }
 
+    /// The locale "C". It is never changed or freed, so all threads may use it.
+    nonisolated(unsafe) private static let plainLocale = unsafe newlocale(1 << LC_NUMERIC, "C", nil)
+
     private static func format(_ pattern: String, _ digits: Int, _ value: Double) -> String {
+        // A host program may have chosen a locale with a decimal comma.
+        let previous = unsafe uselocale(plainLocale)
+        defer { unsafe uselocale(previous) }
         // The largest `Double` has 309 digits before the point.
         var buffer = [CChar](repeating: 0, count: 400)
         let count = unsafe withVaList([Int32(digits), value]) { unsafe vsnprintf(&buffer, buffer.count, pattern, $0) }

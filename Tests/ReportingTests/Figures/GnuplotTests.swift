@@ -34,4 +34,14 @@ import Testing
         // A PDF contains the time at which it was made.
         if format == .pdf { #expect(abs(other.count - plain.count) < 16) } else { #expect(other == plain) }
     }
+
+    @Test(
+        .enabled(if: isInstalled, "gnuplot is not installed"),
+        arguments: [("w[i]]>8", "w[i]]&gt;8"), ("a&#x", "a&amp;#x")])
+    func `a name cannot break the XML of a drawing`(name: String, escaped: String) throws {
+        let script = "set terminal svg noenhanced\nplot x title '\(name)'\n"
+        let bytes = try Gnuplot.run(script, as: .svg, environment: ProcessInfo.processInfo.environment)
+        let drawing = String(decoding: bytes, as: UTF8.self)
+        #expect(drawing.contains(escaped) && !drawing.contains(name))
+    }
 }

@@ -30,6 +30,8 @@ extension Unicode.Scalar {
         case 0x61C, 0x200E, 0x200F, 0x2028...0x202E, 0x2066...0x2069: false
         // Invisible characters, which make two different names look the same.
         case 0xAD, 0x200B, 0x2060, 0xFEFF: false
+        // XML forbids these two.
+        case 0xFFFE, 0xFFFF: false
         default: true
         }
     }

@@ -16,7 +16,11 @@ extension Gnuplot {
         let program = DrawingProgram(
             name: "gnuplot", arguments: ["-d"],
             installation: "`apt install gnuplot-nox`, or without root `conda install gnuplot`")
-        return try program.run(script, as: format, environment: environment.filter { $0.key != "GNUTERM" })
+        let drawing = try program.run(script, as: format, environment: environment.filter { $0.key != "GNUTERM" })
+        guard format == .svg else { return drawing }
+        // gnuplot copies these two sequences from a name without escaping them, and XML forbids them in plain text.
+        let escaped = drawing.replacing("]]>".utf8, with: "]]&gt;".utf8)
+        return escaped.replacing("&#x".utf8, with: "&amp;#x".utf8)
     }
 }
 

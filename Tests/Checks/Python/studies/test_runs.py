@@ -3,6 +3,8 @@
 import io
 import json
 import pickle
+import shutil
+import subprocess
 import sys
 
 import numpy as np
@@ -10,7 +12,7 @@ import pandas
 import pytest
 import relaxed_sgd as rs
 from relaxed_sgd import _progress
-from support import Logistic, train
+from support import Logistic, script, train
 
 LOGISTIC = Logistic()
 NAME = "<script>alert(1)</script>"
@@ -173,3 +175,33 @@ def test_a_terminal_shows_progress_and_is_left_clean(draws_always, monkeypatch):
 def test_nothing_is_printed_off_a_terminal(draws_always, capfd):
     train(LOGISTIC.problem(), step_size=None)
     assert capfd.readouterr() == ("", "")
+
+
+WITH_DECIMAL_COMMA = """
+    import locale, pathlib
+    x = np.random.default_rng(0).standard_normal((200, 5))
+    def outputs():
+        runs = train((x, x[:, 0] > 0), svg="line.svg", model_out="model")
+        return (
+            pathlib.Path("line.svg").read_text(),
+            # The lines above the table have measured times.
+            str(runs).split("epoch", 1)[1],
+            rs.Model("model").predict(x, write="scores").tolist(),
+        )
+    before = outputs()
+    locale.setlocale(locale.LC_ALL, "comma")
+    assert locale.localeconv()["decimal_point"] == ","
+    print([old == new for old, new in zip(before, outputs())])
+"""
+
+
+@pytest.mark.skipif(not shutil.which("localedef"), reason="localedef is not installed")
+def test_a_decimal_comma_changes_no_output(tmp_path):
+    command = ["localedef", "-i", "de_DE", "-f", "UTF-8", tmp_path / "comma"]
+    if subprocess.run(command, capture_output=True, check=False).returncode:
+        pytest.skip("the German locale is not installed")
+    environment = {"LOCPATH": str(tmp_path)}
+    assert (
+        script(WITH_DECIMAL_COMMA, cwd=tmp_path, env=environment)
+        == "[True, True, True]"
+    )
