@@ -101,7 +101,7 @@ package final class DataSection: OptionSection {
     package let encoding = text(
         .encoding, "name",
         """
-        Encoding of the text files with data, such as windows-1252, utf-16 or shift-jis. `iconv -l` lists the names. \
+        Encoding of the text files with data, such as windows-1252, utf-16 or cp932. `iconv -l` lists the names. \
         Default: that of the model, otherwise UTF-8.
         """, .reading, OptionTraits(rare: true, soughtAs: ["charset", "codepage"]), example: "utf-8")
 

@@ -144,6 +144,14 @@ struct RememberedReadingTests {
         try expectRefusal("predict m new --out p", in: workspace, [earlier.encoding, "--encoding utf-8"])
     }
 
+    @Test(arguments: [["é", "M\u{FFFD}nster", "é"], ["\u{FFFD}\u{FFFD}", "é", "\u{FFFD}", "a"]])
+    func `the replacement character does not hide that a file is in UTF-8`(names: [String]) throws {
+        try workspace.write("first", Array("c,y\n".utf8) + (0..<24).flatMap(Self.accented))
+        try output("train first --label y --encoding windows-1252 \(Self.run) --model-out m")
+        try workspace.write("new", "c\n" + names.joined(separator: "\n") + "\n")
+        try expectRefusal("predict m new --out p", in: workspace, ["windows-1252", "--encoding utf-8"])
+    }
+
     @Test func `a remembered encoding reads the files that it does not garble`() throws {
         try train(["c,y", "é,1.5", "a,2.5"], "--label y --encoding utf-8")
         #expect(try Set(predictions(["c", "é", "a"])).count == 2)

@@ -95,16 +95,6 @@ import Testing
         #expect(try predictions("c,x", ["1005.0,1", "7.00,1", "007,1", "8.0,1"]) == plain)
     }
 
-    @Test(arguments: ["", "--sparse"]) func `numbers in place of dates get a note`(options: String) throws {
-        let rows = (1...12).map { "2024-01-\($0),\($0 % 3),\($0).5\n" }
-        try train("day,x,y\n" + rows.joined(), "--label y --algorithm sgd \(options)")
-        for (day, hasNote) in [("45292", true), ("2024-01-01", false), ("", false)] {
-            _ = try predictions("day,x", ["\(day),1"])
-            let notes = try workspace.relaxed("predict m new.csv --out -").errors
-            #expect(notes.contains("spreadsheets") == hasNote, "\(notes)")
-        }
-    }
-
     /// Version 41dffe74 wrote these models and predictions. For it, `1005.0` was a code of its own, `2024-01` a category,
     /// and a missing category had the shares of the others.
     @Test(arguments: [

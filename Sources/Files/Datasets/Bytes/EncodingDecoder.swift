@@ -31,7 +31,7 @@ internal import Platform
         else {
             throw InputError(
                 at: .encoding, found: TextLines.shown(encoding),
-                expected: "a name that `iconv -l` lists, such as windows-1252, utf-16 or shift-jis")
+                expected: "a name that `iconv -l` lists, such as windows-1252, utf-16 or cp932")
         }
         self.decoder = decoder
         self.encoding = encoding
@@ -81,14 +81,15 @@ internal import Platform
     private func refuseUTF8(in range: Range<Int>) throws(InputError) {
         let bytes = unsafe Array(UnsafeBufferPointer(start: input.pointer + range.lowerBound, count: range.count))
         let newline = UInt8(ascii: "\n")
-        // Invalid bytes decode as U+FFFD. They are allowed only at the ends, where a character may be cut.
-        let validRuns = String(decoding: bytes, as: UTF8.self).unicodeScalars.split(separator: "\u{FFFD}")
-        refusesUTF8 = validRuns.count <= 1 && !bytes.contains(0)
+        // A character may be cut at either end, which leaves up to three of its bytes.
+        let rest = bytes.drop(while: UTF8.isContinuation)
+        let text = (0...3).lazy.compactMap { String(validating: rest.dropLast($0), as: UTF8.self) }.first
+        refusesUTF8 = text != nil && !bytes.contains(0)
         // Even plain ASCII is garbled by an encoding such as UTF-16, and then loses its newlines.
         let hasLostLines = bytes.contains(newline) && !unread.contains { unsafe output.pointer[$0] == newline }
         let isChanged = unsafe !bytes.elementsEqual(UnsafeBufferPointer(start: output.pointer, count: unread.count))
         guard refusesUTF8, isChanged else { return }
-        guard hasLostLines || validRuns.joined().contains(where: { !$0.isASCII }) else { return }
+        guard hasLostLines || text?.utf8.allSatisfy(UTF8.isASCII) == false else { return }
         throw InputError(
             at: name, found: "text that looks like UTF-8, but the model's data were in \(encoding)",
             expected: "\(Setting.encoding) utf-8 or \(Setting.encoding) \(encoding)")

@@ -159,6 +159,36 @@ extension CategoryTable {
         )
     }
 
+    /// Returns an error for the first string that is not a date, in a column that had dates in training. `base` is the
+    /// start of the file's text.
+    func firstNonDate(column: String, base: UnsafePointer<UInt8>) -> CSVFault {
+        // The dates may be valid one by one, but mix both orders of day and month, or mix with times of day.
+        let readings = [false, true].compactMap { DateReading(self, isDayFirst: $0, allowsNonDates: true) }
+        let inBestOrder = readings.min { $0.nonDates.count < $1.nonDates.count }?.nonDates.first
+        let field = inBestOrder ?? (0..<count).first { !isDate($0) && !isPlaceholder($0) } ?? 0
+        return unsafe fault(
+            field, column: column, base: base,
+            expected: "a date such as 2024-12-31, a time such as 13:05 or a duration such as 3 days, as in training")
+    }
+
+    /// Returns an error for the first date, in a column that had numbers in training; nil if all are placeholders.
+    func firstDate(column: String, base: UnsafePointer<UInt8>) -> CSVFault? {
+        guard let field = (0..<count).first(where: isDate) else { return nil }
+        return unsafe fault(field, column: column, base: base, expected: "a number, as in the training data")
+    }
+
+    private func isDate(_ k: Int) -> Bool {
+        [false, true].contains { unsafe WrittenDate(Array(fields[k].text), isDayFirst: $0) != nil }
+    }
+
+    private func isPlaceholder(_ k: Int) -> Bool { unsafe WrittenDate.isPlaceholder(Array(fields[k].text)) }
+
+    private func fault(_ k: Int, column: String, base: UnsafePointer<UInt8>, expected: String) -> CSVFault {
+        unsafe CSVFault(
+            position: fields[k].text.baseAddress! - base,
+            found: "\(quoted(Array(fields[k].text))) in column \"\(column)\"", expected: expected)
+    }
+
     /// Returns an error for the first string that is not a date, if the column consists mostly of dates. `base` is the
     /// start of the file's text.
     ///

@@ -6,9 +6,9 @@ internal import FoundationEssentials
 ///
 ///     #relaxed-frame:-c-,"# of rooms","hour","price"
 ///
-/// The mark is followed by a letter for each column, and then by the names. `c` stands for categories, and `s` for
-/// strings. The fields of other columns show their type themselves. A colon and the `DeclaredLabels` in base 64 may
-/// follow the letters.
+/// The mark is followed by a letter for each column, and then by the names. `c` stands for categories, `s` for
+/// strings, and `a` for a column of an array, whose numbers may be days since 1970. The fields of other columns show
+/// their type themselves. A colon and the `DeclaredLabels` in base 64 may follow the letters.
 ///
 /// Nothing else is guessed about such a table. Commas separate its fields, and each line below the first is a row.
 struct DeclaredColumns {
@@ -19,6 +19,8 @@ struct DeclaredColumns {
     let categories: [Int]
     /// The columns with strings.
     let strings: [Int]
+    /// The columns that come from an array.
+    let ofArray: [Int]
     let labels: DeclaredLabels?
     /// Where the names begin in the text.
     let end: Int
@@ -33,6 +35,7 @@ struct DeclaredColumns {
         count = letters.count
         categories = letters.indices.filter { letters[$0] == UInt8(ascii: "c") }
         strings = letters.indices.filter { letters[$0] == UInt8(ascii: "s") }
+        ofArray = letters.indices.filter { letters[$0] == UInt8(ascii: "a") }
         end = comma + 1
     }
 }

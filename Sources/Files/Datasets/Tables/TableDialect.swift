@@ -23,6 +23,9 @@ package struct TableDialect: Codable, Sendable, Equatable {
     /// How the Python package reads the entries that a data frame's sparse column does not store: as 0 if true, and as
     /// the column's fill value if nil.
     var fillsGapsWithZeros: Bool?
+    /// The columns without any value, which may have numbers or dates in later files. Nil in models up to version 0.10,
+    /// some of which do not say which columns had dates.
+    var emptyColumns: [String]?
     /// The type of the labels in the program that passed the table. A saved model stores it in its `ReadingRules`.
     package var labels: DeclaredLabels?
     /// For ratings: the indices of the user, the item and the rating.

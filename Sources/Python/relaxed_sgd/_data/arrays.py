@@ -21,10 +21,25 @@ def is_matrix(rows: Any) -> bool:
     return hasattr(rows, "tocsr")
 
 
+def checked_matrix(matrix: Any, keyword: str) -> Any:
+    """The matrix, unless an index lies beyond its shape. SciPy converts it unchecked."""
+    if matrix.format in ("csr", "csc") and matrix.nnz:
+        count = matrix.shape[0 if matrix.format == "csc" else -1]
+        indices = matrix.indices[: matrix.nnz]
+        for index in (indices.min(), indices.max()):
+            if not 0 <= index < count:
+                raise ValueError(
+                    f"{keyword}: indices: found {index},"
+                    f" expected whole numbers from 0 to {count - 1}"
+                )
+    return matrix
+
+
 def numbers_of(rows: Any, keyword: str) -> Any:
     """The rows as an array of real numbers, or as compressed sparse rows."""
     if is_matrix(rows):
-        return rows.tocsr()
+        # The library checks compressed rows while it reads them.
+        return rows if rows.format == "csr" else checked_matrix(rows, keyword).tocsr()
     # pandas would make objects of booleans next to numbers.
     if is_frame(rows) and {own.kind for own in rows.dtypes} > {"b"}:
         rows = rows.astype({n: "i1" for n, own in rows.dtypes.items() if own == bool})

@@ -13,8 +13,16 @@ from typing import Any
 import numpy as np
 
 from .._arrays import as_numpy
-from .arrays import Loans, arrays_of, as_json, is_matrix, lend, numbers_of
-from .frames import is_frame, names_of, with_zeros, write_frame
+from .arrays import (
+    Loans,
+    arrays_of,
+    as_json,
+    checked_matrix,
+    is_matrix,
+    lend,
+    numbers_of,
+)
+from .frames import frame_of, is_frame, names_of, with_zeros, write_frame
 from .labels import encoded
 from .model_file import ModelFile
 
@@ -40,7 +48,7 @@ def paths_for_training(
     start = None if are_paths else _model_at(given.get("model_in"))
     for keyword, own in sets.items():
         if _is_pair(own):
-            sets[keyword] = _suiting(start, own[0], keyword), own[1]
+            sets[keyword] = _suiting(start, own[0], keyword), _dense(own[1], keyword)
         elif is_frame(own):
             sets[keyword] = _suiting(start, own, keyword)
     pairs = [keyword for keyword, own in sets.items() if _has_frame(own)]
@@ -85,7 +93,8 @@ def paths_for_training(
         )
         # A new model ends with the last feature that a row has, as for a LIBSVM file.
         if "indices" in arrays and keyword == "data" and start is None:
-            arrays["shape"][1] = arrays["indices"].max(initial=0) + 1
+            used = int(arrays["indices"].max(initial=0)) + 1
+            arrays["shape"][1] = min(used, arrays["shape"][1])
         # The path ends in the keyword, which the library's messages then show.
         loans.lend(arrays, str(file))
         return str(file)
@@ -141,10 +150,9 @@ def _suiting(model: ModelFile | None, rows: Any, keyword: str) -> Any:
     if array.ndim != 2 or (array.shape[1] == model.width and array.dtype != object):
         return rows
     if names := model.names_for(array.shape[1]):
-        import pandas
-
-        values = array.toarray() if is_matrix(array) else array
-        return _suiting(model, pandas.DataFrame(values, columns=names), keyword)
+        if is_matrix(array):
+            array = checked_matrix(array, keyword).toarray()
+        return _suiting(model, frame_of(array, names), keyword)
     # A matrix may hold the features that `relaxed data convert` makes of a table.
     if model.columns and not is_matrix(rows):
         raise ValueError(
@@ -152,6 +160,27 @@ def _suiting(model: ModelFile | None, rows: Any, keyword: str) -> Any:
             f" expected {len(model.columns)}, as in the training data"
         )
     return rows
+
+
+def _dense(labels: Any, keyword: str) -> Any:
+    """The labels, with 0 for those that a sparse column of SciPy or pandas does not store."""
+    if is_matrix(labels):
+        is_column = labels.ndim == 1 or labels.shape[1] == 1
+        if not is_column:
+            raise ValueError(
+                f"{keyword}: found labels of the shape {labels.shape},"
+                " expected one label for each row"
+            )
+        return checked_matrix(labels, keyword).toarray()
+    if is_frame(labels) and labels.shape[1] == 1:
+        labels = labels.iloc[:, 0]
+    if not str(getattr(labels, "dtype", "")).startswith("Sparse"):
+        return labels
+    import pandas
+
+    column = pandas.Series(labels)
+    filled = with_zeros(column.to_frame()).iloc[:, 0]
+    return filled.sparse.to_dense().rename(column.name)
 
 
 def _is_path(data: Any) -> bool:
@@ -232,8 +261,6 @@ def _labels(pair: Any, keyword: str, given: Mapping[str, Any]) -> Any:
     import pandas
 
     frame, labels = pair
-    if is_frame(labels) and labels.shape[1] == 1:
-        labels = labels.iloc[:, 0]
     if np.shape(labels) not in ((len(frame),), (len(frame), 1)):
         raise ValueError(
             f"{keyword}: found {len(frame)} rows and labels of the shape"

@@ -17,6 +17,8 @@ import numpy as np
 from .labels import declaration
 
 _MARK = "#relaxed-frame:"
+# Marks a frame that stands for an array, in its `attrs`.
+_OF_ARRAY = "relaxed-array"
 # The name of a category of only blanks, because an empty field is a missing value.
 _BLANK = "(blank)"
 _NESTED = re.compile(r"(large_|fixed_size_)?list|struct|map")
@@ -30,6 +32,15 @@ def is_frame(data: Any) -> bool:
 
 def names_of(frame: Any) -> list[str]:
     return [str(name) for name in frame.columns]
+
+
+def frame_of(array: Any, names: list[str]) -> Any:
+    """A frame for an array. Its numbers may stand for dates, as days since 1970."""
+    import pandas
+
+    frame = pandas.DataFrame(array, columns=names)
+    frame.attrs[_OF_ARRAY] = True
+    return frame
 
 
 def with_zeros(frame: Any) -> Any:
@@ -91,6 +102,9 @@ def write_frame(
         if str(column.dtype).startswith(("category", "dictionary", "interval")):
             columns[k] = _category_names(column, keeps_blanks=keeps_blanks)
             letters += "c"
+        elif frame.attrs.get(_OF_ARRAY):
+            columns[k] = _values(column, place, is_label=name == str(label))
+            letters += "a"
         else:
             columns[k] = _values(column, place, is_label=name == str(label))
             has_strings = pandas.api.types.infer_dtype(column) == "string"

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import os
-import re
 import weakref
 from typing import Any
 
@@ -22,10 +21,6 @@ from .model_file import ModelFile
 
 # In the order of relaxed_form.
 FORMS = "labels", "scores", "probabilities"
-# The library's notes that cast doubt on the predictions.
-_DOUBTS = re.compile(
-    "does not know|model lacks|was empty|is left out|numbering may|did not finish"
-)
 
 
 class Predictor:
@@ -59,6 +54,6 @@ class Predictor:
             c.check(copy(found.handle, values.ctypes.data, values.size))
             if found.note_count:
                 notes = c.text(library.relaxed_predictions_notes, found.handle)
-                for note in filter(_DOUBTS.search, shown(notes).split("\n")):
+                for note in shown(notes).splitlines():
                     warn(note)
         return values

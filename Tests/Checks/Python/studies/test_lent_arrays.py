@@ -3,6 +3,7 @@
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
+import pandas
 import pytest
 import relaxed_sgd as rs
 from scipy import sparse
@@ -72,3 +73,31 @@ def test_a_damaged_matrix_is_refused(run, part, value):
     getattr(matrix, part)[5] = value
     with pytest.raises(ValueError):
         run.predict(matrix)
+
+
+@pytest.mark.parametrize("form", [sparse.csr_matrix, sparse.csc_matrix])
+@pytest.mark.parametrize("options", [{}, {"hidden": 3}])
+def test_an_index_beyond_the_shape_is_refused(run, form, options):
+    matrix = form(X.astype(float))
+    matrix.indices[-1] = 5000
+    with pytest.raises(ValueError, match="5000"):
+        rs.train((matrix, Y), workers=1, **options)
+    with pytest.raises(ValueError, match="5000"):
+        run.predict(matrix)
+
+
+@pytest.mark.parametrize("rows", [X, sparse.csr_matrix(X), pandas.DataFrame(X)])
+@pytest.mark.parametrize(
+    "column",
+    [
+        sparse.csr_matrix(Y[:, None]),
+        sparse.csc_array(Y[:, None]),
+        pandas.Series(pandas.arrays.SparseArray(Y)),
+        pandas.DataFrame.sparse.from_spmatrix(
+            sparse.csr_matrix(Y[:, None] * 1.0), columns=["y"]
+        ),
+    ],
+)
+def test_labels_in_a_sparse_column_are_read(rows, column):
+    plain, found = (rs.train((rows, y), workers=1, epochs=1)[0] for y in (Y, column))
+    assert found.parameters.tolist() == plain.parameters.tolist()

@@ -199,3 +199,16 @@ def test_a_run_keeps_one_copy_of_its_model(model, monkeypatch):
         tracemalloc.stop()
     assert held < 1.2 * run.parameters.nbytes and in_library == [0]
     assert np.array_equal(pickle.loads(pickle.dumps(run)).predict(ROWS), found)
+
+
+@pytest.mark.parametrize("storage", [{}, {"sparse": True}, {"hidden": 3}])
+def test_dates_are_numbers_only_in_an_array(storage):
+    days = np.arange(19_723, 20_083, 6)
+    frame = pandas.DataFrame({"area": days % 7, "sold": days.astype("datetime64[D]")})
+    (run,) = rs.train((frame, days > 19_900), **storage, **OPTIONS)
+    expected = run.predict(frame, write="scores")
+    found = run.predict(np.c_[days % 7, days], write="scores")
+    assert found == pytest.approx(expected, abs=1e-4)
+    for serials in (days + 25_569, (days + 25_569).astype(str)):
+        with pytest.raises(ValueError, match=r"45292.*sold.*2024-12-31"):
+            run.predict(frame.assign(sold=serials))

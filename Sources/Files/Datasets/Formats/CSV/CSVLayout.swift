@@ -28,6 +28,11 @@ struct CSVLayout {
     let otherDecimalColumns: Set<Int>
     /// The columns that have dates or times, here or in the training data.
     var dateColumns: Set<Int> = []
+    /// The columns that had dates or times in training, and must not have bare numbers. A spreadsheet saves a date as a
+    /// number of days since 1900 if the cell loses its format.
+    private(set) var requiringDates: Set<Int> = []
+    /// The columns that had numbers in training, and must not have dates. These numbers may count from any day.
+    private(set) var requiringNumbers: Set<Int> = []
     /// The columns in which `1005.0` and `1005` are the same category.
     let joiningWholeNumbers: Set<Int>
     /// Columns that may be row numbers: those without a name, or with a name such as `id`.
@@ -146,8 +151,13 @@ struct CSVLayout {
             guard let k = column(trained.name) else { continue }
             isDayFirst[k] = trained.isDayFirst
             years[k] = trained.firstYear.map(YearWindow.init(first:)) ?? .usual
-            if trained.hasDates == true { dateColumns.insert(k) }
+            if trained.hasDates == true {
+                dateColumns.insert(k)
+            } else if options.earlier?.table?.emptyColumns?.contains(trained.name) == false {
+                requiringNumbers.insert(k)
+            }
         }
+        requiringDates = dateColumns.subtracting(table.form.declared?.ofArray ?? [])
     }
 
     /// The names of the columns according to the first line. Throws if a name occurs twice.

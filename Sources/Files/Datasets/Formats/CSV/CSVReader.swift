@@ -93,6 +93,8 @@ struct CSVReader {
         if textColumns.contains(true) {
             unsafe try categorise(text, &chunks, layout, target, textColumns)
             texts = TextColumn.merging(chunks, columns: slots.indices.filter { textColumns[$0] }, team: team)
+            // A column that lacks all its dates has only missing values.
+            texts = texts.filter { $0.value.table.count > 0 || !layout.requiringDates.contains($0.key) }
             let marks = unsafe try decimalMarks(of: &chunks, in: text, layout, texts)
             if !table.form.isDecimalKnown && marks.contains(.comma) {
                 // The file turns out to use decimal commas. So `1.234` in another column means 1234, and the text must
@@ -112,6 +114,12 @@ struct CSVReader {
         }
         let groups = try layout.group.map { column throws(InputError) in
             unsafe try CSVGroups(layout: layout, column: column).read(text, chunks, name: name, team: team)
+        }
+        if options.like == nil {
+            let emptyFeatures = layout.features.indices.filter { k in
+                !(0..<rowCount).contains { unsafe !values.pointer[$0 * width + k].isNaN }
+            }
+            spelling.emptyColumns = emptyFeatures.map { layout.names[layout.features[$0]] }
         }
         try labels.resize(to: rowCount)
         let fields = try TableFields(
@@ -135,6 +143,7 @@ struct CSVReader {
         spelling.labels = table.form.declared?.labels
         let trained = options.earlier?.table
         spelling.fillsGapsWithZeros = trained == nil ? true : trained?.fillsGapsWithZeros
+        spelling.emptyColumns = trained?.emptyColumns
         return spelling
     }
 
@@ -189,7 +198,9 @@ struct CSVReader {
         _ text: UnsafeBufferPointer<UInt8>, _ chunks: inout [CSVChunk], _ layout: CSVLayout, _ target: CSVTarget
     ) throws(InputError) {
         var textColumns = [Bool](repeating: false, count: layout.names.count)
-        for column in layout.declaredCategorical.union(givenCategories(layout).keys) { textColumns[column] = true }
+        let knownTextColumns = layout.declaredCategorical.union(givenCategories(layout).keys).union(
+            layout.requiringDates)
+        for column in knownTextColumns { textColumns[column] = true }
         let given = textColumns
         let syntax = layout.syntax
         // The slots are only read, and each chunk writes to its own rows.
@@ -258,6 +269,7 @@ struct CSVReader {
         var faults = unsafe try dateFaults(in: text, layout, texts, except: categorical)
         let undecidedColumns = (layout.features + [layout.label].compactMap(\.self)).filter { column in
             guard let strings = texts[column], !categorical.contains(column), strings.dates == nil else { return false }
+            if layout.requiringDates.contains(column) { return false }
             let wasNumeric = followsTraining && column != layout.label
             return wasNumeric || !strings.areHexCodes
         }
@@ -304,7 +316,8 @@ struct CSVReader {
         return marks
     }
 
-    /// The first date of each column that is invalid in the training order of day and month.
+    /// The first field of each column that breaks the rules of the training data: a date among numbers, anything else
+    /// among dates, or a date that is invalid in their order of day and month.
     ///
     /// Throws if neither the dates nor the training data tell the order, because a guess could differ from training.
     private func dateFaults(
@@ -322,10 +335,17 @@ struct CSVReader {
                 expected: "dates such as 2024-12-31")
         }
         return columns.compactMap { column -> CSVFault? in
-            guard let strings = texts[column], strings.dates != nil, let isDayFirst = layout.isDayFirst[column] else {
-                return nil
+            guard let strings = texts[column] else { return nil }
+            let base = text.baseAddress!
+            let name = layout.names[column]
+            guard strings.dates != nil else {
+                guard layout.requiringDates.contains(column) else { return nil }
+                return unsafe strings.table.firstNonDate(column: name, base: base)
             }
-            return unsafe strings.table.strayDate(dayFirst: isDayFirst, base: text.baseAddress!)
+            if layout.requiringNumbers.contains(column) {
+                return unsafe strings.table.firstDate(column: name, base: base)
+            }
+            return layout.isDayFirst[column].flatMap { unsafe strings.table.strayDate(dayFirst: $0, base: base) }
         }
     }
 

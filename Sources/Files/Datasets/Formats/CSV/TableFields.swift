@@ -89,7 +89,6 @@ final class TableFields {
 
     /// Converts dates and times to numbers, unless the user or the training data define the column as categorical.
     func convertDates() {
-        noteNumbersForDates()
         let dates = (0..<width).map { k in
             let isCategorical = layout.categories[k] != nil || isDeclaredCategorical(k)
             let column = isCategorical ? nil : texts(ofFeature: k)?.dates
@@ -102,16 +101,6 @@ final class TableFields {
             layout.years[layout.features[k]] = parsed.years
             layout.dateColumns.insert(layout.features[k])
             texts[layout.features[k]] = nil
-        }
-    }
-
-    /// Adds a note on each column that had dates in training and has numbers here. A spreadsheet saves a date as a
-    /// number if the cell loses its format.
-    private func noteNumbersForDates() {
-        for k in 0..<width where hasDates(feature: k) && hasNumbers(feature: k) {
-            notes.append(
-                "column \"\(name(ofFeature: k))\" had dates or times in training; its numbers are read as days since "
-                    + "1970, but spreadsheets count from 1900")
         }
     }
 
