@@ -21,7 +21,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from ._inspection import bytecode, checksum
+from ._inspection import bytecode, checksum, mappings
 from ._inspection.packages import is_own, version_at, version_of
 
 # Fingerprints can be compared only if their versions are equal. Raise the number
@@ -100,9 +100,12 @@ class Reading:
         reached: The objects that the value's code reads.
         collections: The lists that the value's code only appends to. They do not count.
         failure: Why a part could not be read, or "".
+
+    Without `reads_files`, an array in a mapped file counts by its `mappings.stamp`.
     """
 
-    def __init__(self, value: Any) -> None:
+    def __init__(self, value: Any, *, reads_files: bool = True) -> None:
+        self._reads_files = reads_files
         self.values: dict[str, str] = {}
         self.imported: set[str] = set()
         self.portable: set[str] = set()
@@ -129,7 +132,7 @@ class Reading:
         if kind in _PLAIN:
             return ascii(value)
         if kind in (bytes, bytearray, mmap.mmap):
-            return _of_array(np.frombuffer(value, np.uint8))
+            return self._of_array(np.frombuffer(value, np.uint8))
         if kind is tuple:
             return _hashed(f"({','.join(map(self._text, value))})".encode())
         if kind is _Named:
@@ -151,6 +154,10 @@ class Reading:
                 self._unportable.add(id(value))
         self._unportable_visits += id(value) in self._unportable
         return self._seen.get(id(value), "unread")
+
+    def _of_array(self, array: Any) -> str:
+        stamp = None if self._reads_files else mappings.stamp(array)
+        return f"{array.size} {stamp or checksum.checksum(array)}"
 
     def _of_named(self, name: str, value: Any, home: str | None) -> str:
         outer = self._path, self._is_imported
@@ -207,12 +214,12 @@ class Reading:
             array = np.asarray(value)
             if array.dtype.hasobject:
                 return array.shape, array.ravel().tolist()
-            return str(array.dtype), array.shape, _of_array(array)
+            return str(array.dtype), array.shape, self._of_array(array)
         if torch is not None and isinstance(value, torch.Tensor):
             if value.layout != torch.strided:
                 sparse = value.detach().to_sparse().coalesce()
                 return tuple(value.shape), sparse.indices(), sparse.values()
-            content = _of_array(checksum.array_of(value))
+            content = self._of_array(checksum.array_of(value))
             return f"{value.dtype} {tuple(value.shape)} {value.requires_grad} {content}"
         if torch is not None and isinstance(value, torch.nn.Module):
             # Ignore the keys of hooks, which only reflect the order in which this
@@ -294,10 +301,6 @@ class Reading:
 
 def _hashed(data: Any) -> str:
     return "#" + hashlib.sha256(data).hexdigest()[:32]
-
-
-def _of_array(array: Any) -> str:
-    return f"{array.size} {checksum.checksum(array)}"
 
 
 def _is_display(kind: type) -> bool:

@@ -206,8 +206,13 @@ def _run_study(
     options = parts.named(given)
     session = Session(problem, parts, callback)
     session.follower = study
+    # Only runs that are saved, or made by other processes, need a checksum of all data.
+    has_jobs = options.get("jobs") is not None
     study.code = code = Code(
-        problem, zip((part.name for part in parts.all), parts.sources), callback
+        problem,
+        zip((part.name for part in parts.all), parts.sources),
+        callback,
+        reads_files=bool(study.archive) or has_jobs or parts.spans_processes,
     )
     study.warnings += code.failures
     with contextlib.closing(study), contextlib.ExitStack() as stack:

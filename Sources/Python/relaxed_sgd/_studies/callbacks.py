@@ -40,7 +40,7 @@ def steers(callback: Any, others: list[Reading]) -> bool:
     """Whether the callback, or a function it calls, changes what the `others` read."""
     if not (steps := _instructions(callback)):
         return False
-    own = Reading(callback)
+    own = Reading(callback, reads_files=False)
     for helper in filter(inspect.isfunction, own.reached):
         if is_own(helper.__module__) and helper.__name__ in _names(steps):
             steps += _instructions(helper)

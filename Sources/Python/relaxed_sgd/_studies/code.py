@@ -20,21 +20,29 @@ Values = dict[str, dict[str, str]]
 
 
 class Code:
-    """The values that the user's problem, parts and callback read, before any run."""
+    """The values that the user's problem, parts and callback read, before any run.
+
+    Without `reads_files`, mapped files are not read: see `Reading`.
+    """
 
     def __init__(
         self,
         problem: object = None,
         parts: Iterable[tuple[str, object]] = (),
         callback: object = None,
+        *,
+        reads_files: bool = True,
     ) -> None:
         sources = {PROBLEM: problem, **dict(parts)}
-        readings = {name: Reading(source) for name, source in sources.items()}
+        readings = {
+            name: Reading(source, reads_files=reads_files)
+            for name, source in sources.items()
+        }
         self.has_callback = callback is not None
         self.callback_collects = callbacks.collects(callback)
         self.callback_steers = callbacks.steers(callback, list(readings.values()))
         if self.callback_steers or callbacks.may_stop(callback):
-            readings[CALLBACK] = Reading(callback)
+            readings[CALLBACK] = Reading(callback, reads_files=reads_files)
         self.values: Values = {}
         # `imported` has the values that another process gets from its own modules.
         # `start_times` has values that do not affect results.

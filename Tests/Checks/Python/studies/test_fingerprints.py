@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import numpy as np
 import pandas
 import pytest
+import relaxed_sgd as rs
 import torch
 from relaxed_sgd._fingerprint import Reading, fingerprint
 from relaxed_sgd._inspection import checksum, packages
@@ -35,6 +36,21 @@ def test_a_mapped_file_counts_whole(view, tmp_path):
     first = fingerprint({"tokens": view(tokens)})
     tokens[777_776] = 1
     assert fingerprint({"tokens": view(tokens)}) != first
+
+
+@pytest.mark.parametrize("view", [lambda a: a, torch.from_numpy, lambda a: a.base])
+def test_only_a_saved_run_reads_a_mapped_file(view, hashed, tmp_path):
+    tokens = view(np.memmap(tmp_path / "tokens", np.int16, "w+", shape=1 << 20))
+    problem = rs.Problem(
+        np.ones(2),
+        rows=40,
+        gradient=lambda x, rows: x + int(tokens[0]),
+        loss=lambda x: x @ x / 2,
+    )
+    train(problem)
+    assert sum(hashed) < 1 << 16
+    train(problem, json=tmp_path / "runs.json")
+    assert sum(hashed) >= 1 << 21
 
 
 @pytest.mark.parametrize("dtype", [float, object, "str", "category"])
