@@ -242,6 +242,7 @@ let package = Package(
             dependencies: [
                 "Experiments", "Preparation", "Theory", "Training", "Messaging", "SwitchModel", "Measurement",
                 "Datasets", "Reporting", "Platform", "Benchmarks", "Collectives", "Compression", "MPILink",
+                "Objectives",
             ],
             swiftSettings: cold),
         .target(

@@ -68,7 +68,7 @@ import Testing
         func computed(_ instructions: InstructionSet, inTiles: Bool, start: Float = 0, isAdding: Bool = true) throws
             -> (scores: [Float], gradient: [Float])
         {
-            let layout = DenseLayers.Layout(widths: widths, activation: .relu, isSoftmax: false)
+            let layout = DenseLayers.Layout(widths: widths, activation: .relu, loss: .squared)
             var layers = layout.layers
             layers.isWide = instructions == .avx512
             let traces = try PageBuffer<Float>(count: rows * layers.traceCount)

@@ -56,7 +56,7 @@ import Testing
         #expect(abs(figures.loss - expected.loss) < 1e-6)
         #expect(zip(all[0].gradient, expected.gradient).allSatisfy { abs($0 - $1) < 2e-6 })
         switch loss {
-        case .softmax:
+        case .softmax, .logistic:
             let right = (0..<rowCount).filter {
                 let scores = plain.scores(exact, sample.row($0))
                 return (scores[1] > scores[0]) == (labels[$0][0] == 1)

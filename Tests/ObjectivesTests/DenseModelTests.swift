@@ -28,7 +28,7 @@ import Testing
         } catch { return "\(error)" }
     }
 
-    @Test(arguments: OutputLoss.allCases) func `a model survives its file`(loss: OutputLoss) throws {
+    @Test(arguments: [OutputLoss.softmax, .squared]) func `a model survives its file`(loss: OutputLoss) throws {
         for hidden in [[], [3], [3, 1, 2]] {
             let model = try Self.model(loss, hidden: hidden)
             let bytes = try model.safeTensors().bytes()
@@ -40,6 +40,15 @@ import Testing
         try model.write(to: path)
         #expect(try DenseModel(contentsOf: path) == model)
         #expect(throws: InputError.self) { try DenseModel(contentsOf: path + ".not") }
+    }
+
+    @Test func `a logistic model survives a file that has a score for each class`() throws {
+        let network = try MultilayerPerceptron(inputs: 2, outputs: 1, loss: .logistic)
+        let model = DenseModel(network: network, parameters: [3, -1, 0.5], classNames: ["no", "yes"])
+        let file = try model.safeTensors()
+        #expect(file.tensors["layers.0.weight"] == .init(shape: [2, 2], values: [-1.5, 0.5, 1.5, -0.5]))
+        #expect(file.tensors["layers.0.bias"] == .init(shape: [2], values: [-0.25, 0.25]))
+        #expect(try DenseModel(file, name: "m") == model)
     }
 
     @Test func `the bytes are those of the format`() throws {

@@ -29,7 +29,7 @@ import Testing
             targetStandardisation: loss == .squared ? Standardisation(offsets: [300], scales: [100]) : nil)
     }
 
-    @Test(arguments: OutputLoss.allCases)
+    @Test(arguments: [OutputLoss.softmax, .squared])
     func `predictions are those of a plain network, whatever the number of workers`(loss: OutputLoss) throws {
         let model = try Self.model(loss)
         let rows = try Self.rows(600)

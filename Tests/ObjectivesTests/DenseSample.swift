@@ -17,7 +17,7 @@ final class DenseSample: Sendable {
         let stride = model.inputs + 2
         values = (0..<rowCount * stride).map { $0 % stride < model.inputs ? 2 * stream.nextUnitFloat() - 1 : .nan }
         labels = (0..<rowCount * labelsPerRow).map { _ in
-            model.loss == .softmax ? Float(stream.next(upperBound: UInt64(model.outputs))) : stream.nextUnitFloat()
+            model.loss == .squared ? stream.nextUnitFloat() : Float(stream.next(upperBound: UInt64(model.classCount)))
         }
     }
 

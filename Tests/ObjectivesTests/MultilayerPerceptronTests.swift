@@ -19,14 +19,17 @@ import Testing
     }
 
     static let cases: [Case] =
-        OutputLoss.allCases.flatMap { loss in
+        [OutputLoss.softmax, .squared].flatMap { loss in
             [Case(hidden: [], outputs: 3, activation: .relu, loss: loss)]
                 + Activation.allCases.flatMap { activation in
                     [[9], [4, 8, 3]].map {
                         Case(hidden: $0, outputs: loss == .softmax ? 4 : 2, activation: activation, loss: loss)
                     }
                 }
-        } + [Case(hidden: [3], outputs: 1, activation: .tanh, loss: .squared)]
+        } + [
+            Case(hidden: [3], outputs: 1, activation: .tanh, loss: .squared),
+            Case(hidden: [], outputs: 1, activation: .relu, loss: .logistic),
+        ]
 
     /// Random parameters. The initial ones would not do: their biases are zero and, without hidden layers, their
     /// weights are, too.

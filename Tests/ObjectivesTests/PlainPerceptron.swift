@@ -50,6 +50,9 @@ struct PlainPerceptron {
                 let total = delta.reduce(0) { $0 + exp($1) }
                 loss += log(total) - delta[Int(label[0])]
                 delta = delta.enumerated().map { exp($1) / total - ($0 == Int(label[0]) ? 1 : 0) }
+            case .logistic:
+                loss += log(1 + exp(delta[0])) - label[0] * delta[0]
+                delta = [1 / (1 + exp(-delta[0])) - label[0]]
             case .squared:
                 delta = zip(delta, label).map { $0 - $1 }
                 loss += delta.reduce(0) { $0 + $1 * $1 / 2 }

@@ -29,16 +29,15 @@ package struct DenseModel: Sendable, Equatable {
         targetStandardisation: Standardisation? = nil, classNames: [String]? = nil, columns: [DenseColumn]? = nil,
         labelName: String? = nil, notes: [String: String] = [:]
     ) {
-        let isSoftmax = network.loss == .softmax
-        let names = classNames ?? (isSoftmax ? (0..<network.outputs).map(String.init) : [])
+        let names = classNames ?? (0..<network.classCount).map(String.init)
         precondition(parameters.count == network.parameterCount, "\(parameters.count) parameters")
-        precondition(names.count == (isSoftmax ? network.outputs : 0), "\(names.count) class names")
+        precondition(names.count == network.classCount, "\(names.count) class names")
         precondition(
             standardisation.map { $0.scales.count == network.inputs } ?? true,
             "the standardisation does not match the inputs")
         precondition(columns.map { $0.count == network.inputs } ?? true, "the columns do not match the inputs")
         precondition(
-            targetStandardisation.map { !isSoftmax && $0.scales.count == network.outputs } ?? true,
+            targetStandardisation.map { network.loss == .squared && $0.scales.count == network.outputs } ?? true,
             "the standardisation does not match the outputs")
         self.network = network
         self.parameters = parameters
@@ -66,6 +65,7 @@ extension DenseModel {
         case columns
         case label
         case sparseRows = "sparse-rows"
+        case objective
     }
 
     private enum TensorName {
@@ -85,8 +85,14 @@ extension DenseModel {
     ///   `ModelTrailer`.
     /// - For further training, the tensors under `optimizer-state` have the optimizer's state.
     ///
-    /// The penalty is not saved, because predictions do not depend on it.
+    /// A logistic model is saved `asSoftmax`, with the key `objective`. Its optimizer's state is that of one score.
     package func safeTensors() throws -> SafeTensors {
+        guard network.loss != .logistic else {
+            var file = try asSoftmax.safeTensors()
+            file.metadata[Key.objective.rawValue] = OutputLoss.logistic.rawValue
+            optimizerState?.add(to: &file)
+            return file
+        }
         var file = SafeTensors(metadata: notes)
         // `layer.weights` and `layer.biases` are offsets in `parameters`.
         for (k, layer) in network.layers.enumerated() {
@@ -168,8 +174,9 @@ extension DenseModel {
         var targets: Standardisation?
         var names: [String] = []
         switch loss {
-        case .softmax:
-            names = try list(.classes, try text(.classes, "the names of \(network.outputs) classes"), network.outputs)
+        case .softmax, .logistic:
+            let count = network.classCount
+            names = try list(.classes, try text(.classes, "the names of \(count) classes"), count)
             guard Set(names).count == names.count else {
                 throw InputError(at: name, found: "two classes with the same name", expected: "different names")
             }
@@ -177,7 +184,12 @@ extension DenseModel {
             targets = try Self.takeStandardisation(TensorName.targets, count: network.outputs, from: &unread, name)
         }
         var others = SafeTensors(metadata: file.metadata.filter { Key(rawValue: $0.key) == nil }, tensors: unread)
-        let state = try OptimizerState.take(from: &others, parameters: network.parameterCount, name: name)
+        let isLogistic = file.metadata[Key.objective.rawValue] == OutputLoss.logistic.rawValue
+        let hasSparseRows = file.metadata[Key.sparseRows.rawValue] != nil
+        // The optimizer's state has the layout of training, which can differ from that of the file.
+        var trainedCount = isLogistic ? network.inputs + 1 : network.parameterCount
+        if hasSparseRows && !network.hidden.isEmpty { trainedCount = try SparseNetwork(network).parameterCount }
+        let state = try OptimizerState.take(from: &others, parameters: trainedCount, name: name)
         if let extra = others.tensors.keys.min() {
             throw InputError(
                 at: name, found: "an unknown tensor \(extra.debugDescription)", expected: "only tensors of this format")
@@ -190,6 +202,7 @@ extension DenseModel {
             network: network, parameters: parameters, standardisation: inputs, targetStandardisation: targets,
             classNames: names, columns: columns, labelName: file.metadata[Key.label.rawValue],
             notes: others.metadata)
+        if isLogistic { self = try asLogistic(name) }
         optimizerState = state
         guard let lines = file.metadata[Key.sparseRows.rawValue] else { return }
         trailer = try ModelTrailer(lines, features: network.inputs, at: name)

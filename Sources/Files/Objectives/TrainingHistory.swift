@@ -27,6 +27,8 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     package var optimizer: String? {
         didSet { if optimizer != oldValue { length = nil } }
     }
+    /// The penalties of the last run; nil if it had the defaults, and in models up to version 0.10.
+    package var penalties: Penalties?
     /// The mean length of the runs with this optimizer. A run's length is the sum of its step sizes per row, as chosen
     /// by the short pilot runs before it.
     package private(set) var length: Double?
@@ -74,6 +76,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
         let leastRows = unfinished != nil && files.isEmpty ? 0 : 1
         let isLengthValid = length.map { $0 > 0 } ?? true
         return (leastRows...Int.max / 2).contains(rows) && areWeightsValid && isLengthValid
+            && penalties?.isValid != false
     }
 
     private var allWeights: [Int] { weights ?? files.map { _ in 1 } }

@@ -56,6 +56,8 @@ package final class Predictor: Sendable {
     let sparseParameters = Locked<[Float]?>(nil)
 
     package init(_ model: SavedModel, name: String) {
+        // A logistic model on dense rows predicts a score and a probability for each class.
+        let model = if case .dense(let dense) = model { SavedModel.dense(dense.asSoftmax) } else { model }
         self.model = model
         self.name = name
         reading = model.reading

@@ -112,7 +112,7 @@ extension DataPreparation {
                     .dense(columns: model.columns, inFile: reading.table?.columns, label: model.labelName)
                 }
             let labels = LabelMap(
-                loss: network.loss == .softmax ? .softmax : .squared, classes: model.classNames, positive: positive,
+                loss: ModelLoss(network.loss), classes: model.classNames, positive: positive,
                 joinsLabels: notes[Key.joinsLabels].flatMap { Bool($0) } ?? model.joinsLabels(positive))
             let scaling: ColumnScaling = notes[Key.scaling].flatMap(ColumnScaling.init) ?? .byKind
             self.init(

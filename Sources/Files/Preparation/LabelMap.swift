@@ -45,7 +45,8 @@ extension LabelMap {
     /// Fits the classes to a file. If neither `loss` nor `positive` is given, the loss is chosen from the file's
     /// labels.
     package init(fitting file: DataReader.File, loss wanted: ModelLoss?, positive: [String]?) throws(InputError) {
-        self.init(loss: wanted ?? (positive == nil ? Self.usualLoss(for: file) : .logistic))
+        let given = wanted ?? (positive == nil ? nil : .logistic)
+        if let given { self.init(loss: given) } else { self.init(loss: try Self.usualLoss(for: file)) }
         let texts = file.rows.dense?.classNames ?? file.classes?.names
         if loss == .squared {
             guard let text = texts?.first else { return }
@@ -62,8 +63,6 @@ extension LabelMap {
                 classes = try classes.twoClasses(positive: positive)
             }
             try requireAtMostTwo(classes, in: rows.name)
-            // Dense rows always train a softmax. With two classes, that is logistic regression.
-            loss = .softmax
         case .sparse(let rows) where loss == .softmax: classes = try rows.distinctClasses().map(\.text)
         case .sparse(let rows):
             try requireAtMostTwo(texts ?? [], in: rows.name)
@@ -81,8 +80,8 @@ extension LabelMap {
     /// model can change its positive labels; for other models, a change throws.
     package func naming(_ positive: [String]?, in file: DataReader.File) throws(InputError) -> LabelMap {
         if positive == nil || positive == self.positive { return self }
-        if loss == .logistic || loss == .hinge { return try LabelMap(fitting: file, loss: loss, positive: positive) }
         if file.rows.dense != nil { throw InputError(at: .positive, "cannot change the classes of a trained network") }
+        if loss == .logistic || loss == .hinge { return try LabelMap(fitting: file, loss: loss, positive: positive) }
         throw InputError(at: .positive, "needs a binary model; this one has \(classes.count) classes")
     }
 
@@ -122,8 +121,11 @@ extension LabelMap {
     }
 
     /// The default loss, which depends on whether the labels look like two classes, more classes or measurements.
-    private static func usualLoss(for file: DataReader.File) -> ModelLoss {
-        guard let rows = file.rows.sparse else { return file.rows.dense?.hasClassLabels == true ? .softmax : .squared }
+    private static func usualLoss(for file: DataReader.File) throws(InputError) -> ModelLoss {
+        guard let rows = file.rows.sparse else {
+            guard let rows = file.rows.dense, rows.hasClassLabels else { return .squared }
+            return try rows.distinctClasses().count <= 2 ? .logistic : .softmax
+        }
         let labels = rows.labelSummary()
         guard case .distinct(let counts) = labels, !labels.isOneMeasurement else { return .squared }
         if file.declaresClasses { return counts.count <= 2 ? .logistic : .softmax }
@@ -135,8 +137,7 @@ extension LabelMap {
             return rows.hasManyClasses ? .softmax : .squared
         }
         guard table.classNames != nil || labels.areClassesOfTable(rowCount: rows.rowCount) else { return .squared }
-        func allLabels(areIn values: [Double]) -> Bool { counts.allSatisfy { values.contains($0.label.value) } }
-        let isBinary = allLabels(areIn: [-1, 1]) || allLabels(areIn: [0, 1])
+        let isBinary = counts.count <= 2 && counts.allSatisfy(\.label.isWhole)
         return isBinary ? .logistic : .softmax
     }
 

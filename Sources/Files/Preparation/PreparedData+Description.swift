@@ -8,7 +8,7 @@ internal import Reporting
 internal import Training
 
 extension PreparedData: TrainingRows {
-    package var lossName: String? { preparation.loss.rawValue }
+    package var lossName: String? { (problem as? DenseProblem)?.network.loss.rawValue ?? preparation.loss.rawValue }
 
     package var networkRecord: RunRecord.Network? {
         let sparseNetwork = (problem as? SparseNetworkProblem)?.network.perceptron

@@ -3,7 +3,7 @@
 
 package import Datasets
 internal import Measurement
-internal import Objectives
+package import Objectives
 package import Platform
 internal import Reporting
 package import Training
@@ -193,9 +193,10 @@ package struct PreparedData {
                     layers.hidden.isEmpty
                         ? "is for libsvm, and for tables with \(Setting.sparse)" : "cannot be combined with a network")
             }
+            let loss = labels.loss.outputLoss(hasHiddenLayers: !layers.hidden.isEmpty)
             return try MultilayerPerceptron(
-                inputs: inputs, hidden: layers.hidden, outputs: max(1, labels.classes.count),
-                activation: layers.activation, loss: labels.loss == .squared ? .squared : .softmax, l2: l2)
+                inputs: inputs, hidden: layers.hidden, outputs: loss == .softmax ? max(1, labels.classes.count) : 1,
+                activation: layers.activation, loss: loss, l2: l2)
         }
         switch train {
         case .dense(let train):
@@ -232,12 +233,18 @@ package struct PreparedData {
         var rows = self
         rows.preparation.history = unfinishedHistory
         rows.savedOptimizer = savedOptimizer
+        rows.savedPenalties = savedPenalties
         return rows
     }
 
     package var savedOptimizer: String? {
         get { preparation.history?.optimizer }
         set { preparation.history?.optimizer = newValue }
+    }
+
+    package var savedPenalties: Penalties? {
+        get { preparation.history?.penalties }
+        set { preparation.history?.penalties = newValue }
     }
 
     package mutating func remember(_ result: TrainingResult) {

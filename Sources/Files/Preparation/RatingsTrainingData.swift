@@ -98,12 +98,18 @@ struct RatingsTrainingData: TrainingRows {
         var rows = self
         rows.history = unfinishedHistory
         rows.savedOptimizer = savedOptimizer
+        rows.savedPenalties = savedPenalties
         return rows
     }
 
     var savedOptimizer: String? {
         get { history.optimizer }
         set { history.optimizer = newValue }
+    }
+
+    var savedPenalties: Penalties? {
+        get { history.penalties }
+        set { history.penalties = newValue }
     }
 
     mutating func remember(_ result: TrainingResult) { savedOptimizerState = result.optimizerState }

@@ -65,6 +65,14 @@ package struct StartingModel {
     /// The optimizer whose state the model has, as `--optimizer` names it.
     package var optimizer: String? { optimizerState == nil ? nil : model.history?.optimizer }
 
+    /// The penalties with which the model was trained.
+    package var penalties: Penalties { model.history?.penalties ?? Penalties() }
+
+    /// The widths of the model's hidden layers; nil if it has none.
+    package var hiddenLayers: [Int]? { network.flatMap { $0.hidden.isEmpty ? nil : $0.hidden } }
+
+    package var isForRatings: Bool { ratings != nil }
+
     /// Whether the model has Adagrad's sums.
     package var hasSumsOfSquares: Bool { optimizerState?.family == .adagrad }
 
@@ -259,8 +267,10 @@ package struct StartingModel {
 
     /// Throws if the options ask for another kind of model, such as another loss or other hidden layers.
     package func check(_ data: DataPlan) throws(InputError) {
-        // A network trains the logistic loss as a softmax of two classes.
-        func asTrained(_ loss: ModelLoss?) -> ModelLoss? { network == nil ? loss : loss?.onDenseRows }
+        // A network trains the logistic loss as a softmax of two classes. Up to version 0.10, so did all dense rows.
+        func asTrained(_ loss: ModelLoss?) -> ModelLoss? {
+            network?.loss == .softmax && loss == .logistic ? .softmax : loss
+        }
         if let modelLoss = asTrained(preparation?.loss), let loss = asTrained(data.loss) {
             try require(modelLoss == loss, "a model with \(modelLoss) loss", "\(loss), as \(Setting.objective) says")
         }

@@ -2,6 +2,7 @@
 
 package import Datasets
 package import Measurement
+package import Objectives
 package import Platform
 internal import Reporting
 package import Training
@@ -39,6 +40,8 @@ package protocol TrainingRows {
     var unfinished: Self { get }
     /// The name of the run's optimizer, which is saved with the model; nil for plain SGD.
     var savedOptimizer: String? { get set }
+    /// The run's penalties, which are saved with the model; nil for the defaults.
+    var savedPenalties: Penalties? { get set }
     /// Takes from `result` what further training needs, to save it with the model. Default: does nothing.
     mutating func remember(_ result: TrainingResult)
     /// How many arrays of the parameters exist while the model is saved. Default: the result and one copy.

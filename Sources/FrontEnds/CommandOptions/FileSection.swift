@@ -11,7 +11,7 @@ package final class FileSection: OptionSection {
 
     package let modelIn = file(
         .modelIn,
-        "Continue training this saved model. It keeps its features, classes and optimizer, and gains new categories. Options that describe the model default to its properties.",
+        "Continue training this saved model. It keeps its features, classes, penalties and optimizer, and gains new categories. Options that describe the model default to its properties.",
         [.train],
         OptionTraits(rare: true, soughtAs: ["load", "checkpoint"]))
 

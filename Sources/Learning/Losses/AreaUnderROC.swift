@@ -3,6 +3,12 @@
 internal import Kernels
 internal import Platform
 
+/// The AUC of one score for each row, with the classes 0 and 1; nil if a score is not finite.
+func areaUnderROC(scores: [Float], classes: [Float]) -> Double? {
+    guard Blocks.allSatisfy(of: scores.count, { block in scores[block].allSatisfy(\.isFinite) }) else { return nil }
+    return areaUnderROC(rows: classes.count) { RankKey(score: scores[$0], label: classes[$0]) }
+}
+
 /// The AUC of a softmax of the classes 0 and 1; nil if a score is not finite. `pairs` has the two scores of each row,
 /// and rows are ranked by their difference.
 func areaUnderROC(pairs: [Float], classes: [Float]) -> Double? {

@@ -68,21 +68,22 @@ package import Platform
     /// Like `evaluate(_:onSample:)`, with a choice of metrics. The AUC is computed only if there are two classes.
     package func evaluate(_ parameters: Span<Float>, figures: EvaluationFigures) -> Evaluation {
         var result = evaluate(parameters, onSample: figures.contains(.sample))
-        guard figures.contains(.auc), objective.predictionsPerRow == 2, result.accuracy != nil else { return result }
+        let width = objective.predictionsPerRow
+        guard figures.contains(.auc), width <= 2, result.accuracy != nil else { return result }
         let slices = figures.contains(.sample) ? slices().map(SampledRows.head) : slices()
-        // Gather the two scores and the class of each evaluated row. `starts` says where each slice begins.
+        // Gather the scores and the class of each evaluated row. `starts` says where each slice begins.
         let starts = slices.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.count) }
         let count = starts[slices.count]
-        let pairs = unsafe [Float](uninitialised: 2 * count) { buffer, initialised in
+        let scores = unsafe [Float](uninitialised: width * count) { buffer, initialised in
             let target = unsafe SendablePointer(buffer.baseAddress!)
             unsafe forEachSlice(slices, parameters) { slice, x, workspace, rows in
-                let slicePairs = unsafe target.pointer + 2 * starts[slice]
-                let length = 2 * slices[slice].count
-                unsafe slicePairs.initialize(repeating: 0, count: length)
-                var span = unsafe MutableSpan(_unsafeStart: slicePairs, count: length)
+                let sliceScores = unsafe target.pointer + width * starts[slice]
+                let length = width * slices[slice].count
+                unsafe sliceScores.initialize(repeating: 0, count: length)
+                var span = unsafe MutableSpan(_unsafeStart: sliceScores, count: length)
                 unsafe workspace.predict(at: x, for: rows, in: slices[slice], into: &span)
             }
-            initialised = 2 * count
+            initialised = width * count
         }
         let labels = unsafe rows.labels!
         let classes: [Float] = unsafe Blocks.array(of: count) { block, classes in
@@ -92,7 +93,8 @@ package import Platform
                 }
             }
         }
-        result.auc = areaUnderROC(pairs: pairs, classes: classes)
+        result.auc =
+            width == 1 ? areaUnderROC(scores: scores, classes: classes) : areaUnderROC(pairs: scores, classes: classes)
         return result
     }
 

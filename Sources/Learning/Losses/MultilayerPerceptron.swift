@@ -17,9 +17,11 @@ package enum OutputLoss: String, CaseIterable, Codable, Sendable {
     case softmax
     /// The sum of (z_k - y_k)^2 / 2 over the outputs.
     case squared
+    /// log(1 + exp(-y z)) for the single score z of a linear model. y is -1 for class 0, and 1 for class 1.
+    case logistic
 }
 
-/// A multi-layer perceptron; without hidden layers, softmax regression or linear least squares.
+/// A multi-layer perceptron; without hidden layers, logistic or softmax regression, or linear least squares.
 ///
 /// f(x) = (1/M) sum_m F(z(x; row m), label m) + (l2 / 2) norm(weights)^2, where z_0 = row and z_(k+1) = W_k
 /// a(z_k) + b_k. The activation a applies only to hidden layers, and biases are not penalised. The flat parameter
@@ -28,7 +30,7 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
     package let inputs: Int
     /// The widths of the hidden layers, starting after the input.
     package let hidden: [Int]
-    /// Number of classes, or of real outputs.
+    /// The number of scores of a row: one for each class of a softmax, and one for the logistic loss.
     package let outputs: Int
     package let activation: Activation
     package let loss: OutputLoss
@@ -42,6 +44,15 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
 
     package var predictionsPerRow: Int { outputs }
 
+    /// The number of classes; 0 for a regression.
+    package var classCount: Int {
+        switch loss {
+        case .softmax: outputs
+        case .logistic: 2
+        case .squared: 0
+        }
+    }
+
     /// Throws if a width is below 1 or above 2^31 - 1, if a softmax has fewer than 2 classes, or if there are too many
     /// parameters to count.
     package init(
@@ -54,6 +65,10 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         }
         if loss == .softmax && outputs < 2 {
             throw InputError(at: "the model", found: "a softmax over \(outputs) class", expected: "at least 2 classes")
+        }
+        if loss == .logistic && (outputs > 1 || !hidden.isEmpty) {
+            throw InputError(
+                at: "the model", found: "the logistic loss for several scores or layers", expected: "softmax")
         }
         if !(l2 >= 0 && l2.isFinite) {
             throw InputError(at: "the model", found: "the penalty \(l2)", expected: "a finite penalty of at least 0")
@@ -114,9 +129,15 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
             case .tanh: .tanh
             case .gelu: .gelu
             }
+        let kernelLoss: DenseLayers.Loss =
+            switch loss {
+            case .softmax: .softmax
+            case .logistic: .logistic
+            case .squared: .squared
+            }
         return DenseLayers.Layout(
             widths: [hasTable ? 0 : inputs] + hidden + [outputs], activation: kernelActivation,
-            isSoftmax: loss == .softmax)
+            loss: kernelLoss)
     }
 
     /// Returns zeros if there are no hidden layers, because the objective is then convex. Otherwise biases are 0 and
@@ -155,7 +176,8 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         guard unsafe rows.width == inputs else {
             throw unsafe InputError(at: name, found: "\(rows.width) features", expected: "\(inputs), as the model has")
         }
-        let labelsPerRow = loss == .softmax ? 1 : outputs
+        let labelsPerRow = loss == .squared ? outputs : 1
+        let classLimit = Float(classCount)
         guard let labels = unsafe rows.labels, unsafe rows.labelsPerRow == labelsPerRow else {
             throw unsafe InputError(
                 at: name, found: rows.labels == nil ? "no labels" : "\(rows.labelsPerRow) labels a row",
@@ -165,7 +187,7 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
             block.first { i in
                 let label = unsafe labels[i]
                 return switch loss {
-                case .softmax: !(label >= 0 && label < Float(outputs) && label == label.rounded())
+                case .softmax, .logistic: !(label >= 0 && label < classLimit && label == label.rounded())
                 case .squared: !label.isFinite
                 }
             }
@@ -173,7 +195,7 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         if let i = firstInvalidOfBlocks.compactMap(\.self).first {
             throw InputError(
                 at: "\(name), row \(i / labelsPerRow + 1)", found: "the label \(unsafe labels[i])",
-                expected: loss == .softmax ? "a class, 0 to \(outputs - 1)" : "a finite number")
+                expected: loss == .squared ? "a finite number" : "a class, 0 to \(classCount - 1)")
         }
     }
 

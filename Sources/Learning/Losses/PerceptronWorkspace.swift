@@ -78,6 +78,9 @@ package import Platform
                     let blockSums = unsafe softmaxLoss(
                         scores, labels: block.labels!, rows: block.count, classes: model.outputs)
                     total += DenseSums(loss: blockSums.loss, right: blockSums.right)
+                case .logistic:
+                    let blockSums = unsafe logisticLoss(scores, labels: block.labels!, count: block.count)
+                    total += DenseSums(loss: blockSums.loss, right: blockSums.right)
                 case .squared:
                     // Only the returned loss is needed, not the derivatives that replace the scores.
                     let loss = unsafe squaredGradient(
@@ -143,7 +146,7 @@ package import Platform
         of rows: LabelledRows, _ selection: Selection, withLabels: Bool, _ body: (Block) -> Void
     ) {
         precondition(unsafe rows.width == model.inputs, "rows for another model")
-        let labelWidth = model.loss == .softmax ? 1 : model.outputs
+        let labelWidth = model.loss == .squared ? model.outputs : 1
         precondition(
             unsafe !withLabels || rows.labels != nil && rows.labelsPerRow == labelWidth, "missing or unsuitable labels")
         let labels = unsafe withLabels ? rows.labels : nil
@@ -257,6 +260,7 @@ package import Platform
         let loss =
             switch model.loss {
             case .softmax: unsafe softmaxGradient(scores, labels: labels, rows: count, classes: model.outputs, scale: 1)
+            case .logistic: unsafe logisticGradient(scores, labels: labels, count: count)
             case .squared: unsafe squaredGradient(scores, targets: labels, count: count * model.outputs, scale: 1)
             }
         unsafe layers.backward(batch, x)

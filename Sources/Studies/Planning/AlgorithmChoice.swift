@@ -96,10 +96,13 @@ package struct AlgorithmChoice {
         try AlgorithmChoice([algorithm], focus: nil, given: given, clock: clock, purpose: purpose, isHosted: false)
     }
 
-    /// The choice if the user had also given `optimizer`. Throws if the algorithms cannot use it.
-    func using(_ optimizer: OptimizerConfiguration, clock: ClockKind) throws(InputError) -> AlgorithmChoice {
+    /// The choice if the user had also given `setting`, for a run with `optimizer`. Throws if the algorithms cannot use
+    /// the setting.
+    func adding(_ setting: Setting, optimizer: OptimizerConfiguration, clock: ClockKind) throws(InputError)
+        -> AlgorithmChoice
+    {
         try AlgorithmChoice(
-            named, focus: focus, given: given.union([.optimizer]), clock: clock, purpose: purpose, isHosted: false,
+            named, focus: focus, given: given.union([setting]), clock: clock, purpose: purpose, isHosted: false,
             optimizer: optimizer)
     }
 

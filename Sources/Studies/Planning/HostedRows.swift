@@ -3,6 +3,7 @@
 
 internal import Datasets
 internal import Measurement
+internal import Objectives
 internal import Platform
 internal import Preparation
 internal import Reporting
@@ -33,6 +34,7 @@ struct HostedRows: TrainingRows {
 
     var unfinished: Self { self }
     var savedOptimizer: String?
+    var savedPenalties: Penalties?
 
     func write(_ parameters: [Float], to path: String, option: String) throws {
         throw InputError(at: option, "is for the built-in models")

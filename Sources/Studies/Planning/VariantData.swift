@@ -4,6 +4,7 @@ internal import Datasets
 package import Experiments
 internal import Measurement
 internal import Messaging
+internal import Objectives
 package import Platform
 package import Preparation
 internal import Reporting
@@ -59,7 +60,7 @@ package struct VariantData {
         // A retry starts from the copy of the model that an unfinished run began with.
         let mayRetry = given.stepSizeChoice == nil && given.purpose == .training
         var start = try given.modelIn.map { try mayRetry ? StartingModel.retrying($0) : StartingModel($0) }
-        let request = given.withOptimizer(of: start)
+        let request = try given.continuing(start)
         let input = try request.data.open(after: start?.reading)
         try start?.check(input)
         try start?.check(request.data)
@@ -80,7 +81,7 @@ package struct VariantData {
     /// Shares the rows of `other`, whose request reads the data in the same way.
     init(_ request: VariantRequest, sharing other: VariantData, isSameModel: Bool, team: WorkerTeam) throws {
         self = other
-        self.request = request.withOptimizer(of: start)
+        self.request = try request.continuing(start)
         try start?.check(request.data)
         if !isSameModel {
             rows = try rows.withModel(of: request.data, like: start)
@@ -399,6 +400,7 @@ package struct VariantData {
     package func rows(saving run: PreparedRun) -> any TrainingRows {
         var rows = rows
         rows.savedOptimizer = chosenOptimizer(of: run.options)
+        rows.savedPenalties = request.penalties == Penalties() ? nil : request.penalties
         return rows
     }
 

@@ -5,6 +5,7 @@ package import Datasets
 package import Experiments
 import Measurement
 package import Messaging
+package import Objectives
 package import Platform
 package import Preparation
 package import Training
@@ -43,6 +44,9 @@ package struct VariantRequest {
     package var tuning: (trials: Int?, byHeldOutRows: Bool?)?
     /// Whether the user has chosen the optimizer or its momentum, even if that is plain SGD.
     package var hasGivenOptimizer = false
+    /// The penalties that the user or the saved model has chosen. They stay as they are if weight decay becomes an L2
+    /// penalty.
+    package var penalties = Penalties()
     package var batchSize, epochs: Int?
     package var order: RowOrder?
     /// For a staleness study: the seconds to plan for, and the number of repeats.
@@ -140,19 +144,6 @@ package struct VariantRequest {
         request.algorithms.restoreHogwild()
         request.data.l2 = (data.l2 ?? 0) + commonOptions.stepRule.weightDecay
         request.commonOptions.stepRule.weightDecay = 0
-        return request
-    }
-
-    /// This request with the optimizer of the saved model, unless the user has chosen one or the run cannot use it.
-    func withOptimizer(of start: StartingModel?) -> VariantRequest {
-        guard purpose == .training, !hasGivenOptimizer, let name = start?.optimizer else { return self }
-        var request = self
-        request.hasGivenOptimizer = true
-        do {
-            try request.commonOptions.stepRule.set(optimizer: name, momentum: nil)
-            request.algorithms = try algorithms.using(request.commonOptions.stepRule.optimizer, clock: clock)
-            try request.check()
-        } catch { return self }
         return request
     }
 

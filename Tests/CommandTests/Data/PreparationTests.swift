@@ -55,9 +55,9 @@ import Training
             }
         }
         let found = try [false, true].map { isSparse in
-            // Each of the two columns of a softmax has half of the logistic weights, so its penalty counts half.
+
             let options =
-                "--label y --standardise \(scaling.rawValue) --l2 \(isJoined && !isSparse ? 0.2 : 0.1) --algorithm gd "
+                "--label y --standardise \(scaling.rawValue) --l2 0.1 --algorithm gd "
                 + "--epochs 1000 --evaluations-per-epoch 0 \(isJoined ? "--positive eel" : "") \(isSparse ? "--sparse" : "")"
             _ = try train("a.csv", options, test: "b.csv")
             let all = try predictions("b.csv", isRegression ? "scores" : "probabilities").compactMap { Double($0) }
@@ -65,6 +65,27 @@ import Training
         }
         #expect(found[0].count == found[1].count && Set(found[0]).count > 50)
         #expect(try #require(zip(found[0], found[1]).map { abs($0 - $1) }.max()) < 2e-3)
+    }
+
+    @Test(arguments: ["yes no", "1 -1", "2 1"], ["sgd", "gd", "adam", "fedavg", "minibatch-sgd"])
+    func `both storages take the same steps with two classes and a penalty`(labels: String, algorithm: String) throws {
+        var random = SplitMix(seed: 3)
+        let names = labels.split(separator: " ")
+        try write("t.csv", "a,b,c,y", rows: 60) { _ in
+            let x = (0..<4).map { _ in Double.random(in: -1...1, using: &random) }
+            return "\(x[0]),\(x[1]),\(x[2]),\(names[x[0] - x[1] + x[3] > 0.2 ? 0 : 1])"
+        }
+        let options =
+            "--label y --standardise none --algorithm \(algorithm) --l2 0.1 --step-size 0.02 --epochs 3"
+            + (algorithm == "gd" ? "" : " --order sequential")
+        let found = try ["", "--sparse"].map { storage in
+            _ = try train("t.csv", "\(options) \(storage)")
+            return try predictions("t.csv", "probabilities").compactMap { Double($0) }
+        }
+        try #require(found.map(\.count) == [120, 60])
+        let ofPositiveClass = stride(from: 1, to: 120, by: 2).map { found[0][$0] }
+        let largestChange = try #require(found[1].map { abs($0 - 0.5) }.max())
+        #expect(try #require(zip(ofPositiveClass, found[1]).map { abs($0 - $1) }.max()) < 0.01 * largestChange)
     }
 
     @Test func `the shop that makes a table sparse does not bend a linear target`() throws {

@@ -34,6 +34,7 @@ struct ReleasedFilesTests {
     }
 
     @Test(arguments: [
+        ("e1408b81/two-classes.safetensors", "log.csv"),
         ("26e4e35/logistic.model", "binary.libsvm"), ("26e4e35/softmax.model", "classes.libsvm"),
         ("26e4e35/network.safetensors", "table.csv"), ("26e4e35/ratings.model", "ratings.csv"),
         ("603bdbc4/logistic.model", "binary.libsvm"), ("603bdbc4/softmax.model", "classes.libsvm"),
@@ -57,6 +58,29 @@ struct ReleasedFilesTests {
         try #require(outcome.code == 0, "\(outcome.errors)")
         let expected = numbers(in: try workspace.text(name(of: model) + ".scores"))
         #expect(areNear(numbers(in: try workspace.text("scores")).prefix(12), expected))
+    }
+
+    /// Both models have had one epoch of Adam, and have a score for each of two classes.
+    @Test(
+        arguments: [
+            ("sparse-adam", "binary.libsvm", "--sparse --hidden 3"),
+            ("two-classes", "log.csv", "--label clicked --objective softmax"),
+        ], ["", "--objective logistic"])
+    func `an old model continues with its loss and its optimizer`(
+        old: (name: String, rows: String, options: String), objective: String
+    ) throws {
+        let workspace = try workspace(with: "e1408b81/\(old.name).safetensors", "data/" + old.rows)
+        let job =
+            "train \(old.rows) --algorithm gradient-aggregation --workers 1 --batch-size 4 --order sequential "
+            + "--step-size 0.02 --model-out m"
+        let runs = [
+            "\(old.options) --optimizer adam --epochs 2", "--model-in \(old.name).safetensors \(objective) --epochs 1",
+        ]
+        let scores = try runs.map { options in
+            _ = try workspace.runs("\(job) \(options)")
+            return numbers(in: try workspace.relaxed("predict m \(old.rows) --write scores --out -").output)
+        }
+        #expect(areNear(scores[1], scores[0]))
     }
 
     @Test func `an old recorded order replays to the model of its run`() throws {

@@ -19,7 +19,7 @@ struct NetworkTests {
 
     private let workspace = try! Workspace()
     /// A perceptron 3-4-4-2 has layers of 16, 20 and 10 parameters. Without hidden layers there are 8.
-    private let train = "train data.csv --label y --batch-size 2 --epochs 1 --json - --algorithm"
+    private let train = "train data.csv --label y --objective softmax --batch-size 2 --epochs 1 --json - --algorithm"
 
     init() throws {
         let rows = (0..<32).map { "\($0 % 5).5,\($0 % 7).25,\($0 % 3).5,\($0 % 5 > 2 ? "a" : "b")\n" }
@@ -105,7 +105,7 @@ struct NetworkTests {
     @Test func `theory prices the given sizes`() throws {
         struct Times: Decodable { let algorithms: [Theory.Time] }
         let found: Times = try record(
-            "theory data.csv --label y --workers 2 --batch-size 2 --compute 1s --latency 0 --transfer-per-mb 1 "
+            "theory data.csv --label y --objective softmax --workers 2 --batch-size 2 --compute 1s --latency 0 --transfer-per-mb 1 "
                 + "--gradient-megabytes 2 --model-megabytes 8 --json -")
         #expect(found.algorithms.map(\.secondsPerIteration) == [3, 9, 6])
     }
@@ -113,7 +113,7 @@ struct NetworkTests {
     @Test func `theory counts operations, and gives one worker of asgd the figures of sgd`() throws {
         struct Rows: Decodable { let algorithms: [Theory.Row] }
         let found: Rows = try record(
-            "theory data.csv --label y --workers 1 --algorithm sgd,asgd --compute 1ms --json -")
+            "theory data.csv --label y --objective softmax --workers 1 --algorithm sgd,asgd --compute 1ms --json -")
         #expect(found.algorithms.count == 2 && found.algorithms[0] == found.algorithms[1])
         #expect(found.algorithms[0].operationsToAccuracy == 4 * 8 * found.algorithms[0].queriesToAccuracy)
     }

@@ -40,6 +40,7 @@ struct LawOfSettingsTests {
     private static let shownAs: [String: String] = [
         "workers": "| 2 |", "outer-optimizer": "outer=adam", "latency": "1 ms + ", "bandwidth": " + 8 ms/MB",
         "transfer-per-mb": " + 5 ms/MB", "network": "links.txt", "hold-out": "(39 rows)",
+        "positive": "objective logistic",
     ]
 
     private static let exceptions: [(reason: String, names: [String])] = [

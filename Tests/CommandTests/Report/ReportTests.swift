@@ -25,6 +25,13 @@ import Testing
         #expect(!page.contains(#/(?:href|url)\s*[=(]\s*["']?(?!#)[a-z]/#))
     }
 
+    @Test(arguments: ["--sweep hidden=none;8", "--sweep objective=logistic,softmax"])
+    func `the logistic loss and a softmax of two classes share a figure`(sweep: String) throws {
+        try train("both.json", "--algorithm hogwild --workers 1 --step-size 0.1 \(sweep)")
+        let outcome = try workspace.relaxed("report both.json --figure loss-epochs --out both.csv")
+        #expect(outcome.code == 0, "\(outcome.errors)")
+    }
+
     @Test func `a page has a figure for everything that its records know`() throws {
         try train(
             "shared.json", "--algorithm sgd,asgd --workers 2 --seeds 2 --evaluations-per-epoch 2 --staleness exact")

@@ -53,8 +53,8 @@ struct AccessTests {
         try workspace.write("data.csv", "u,v,w,y\n1.5,2.5,3.5,a\n2.5,1.5,0.5,b\n0.5,3.5,1.5,a\n3.5,0.5,2.5,b\n")
         let simulated: Simulation = try record("simulate --pattern \(collective) --workers 4 --megabytes 32e-6")
         let run: Run = try record(
-            "train data.csv --label y --batch-size 1 --epochs 1 --algorithm model-aggregation --workers 4 "
-                + "--clock virtual --compute 0 --collective \(collective)")
+            "train data.csv --label y --objective softmax --batch-size 1 --epochs 1 --algorithm model-aggregation "
+                + "--workers 4 --clock virtual --compute 0 --collective \(collective)")
         let times = [simulated.makespan, run.exchange.secondsPerIteration, run.exchange.predictedSecondsPerIteration]
         #expect(times.allSatisfy { abs(($0 ?? 0) - seconds) < 1e-12 }, "\(times)")
         #expect(simulated.predicted == nil && run.exchange.links == simulated.links)

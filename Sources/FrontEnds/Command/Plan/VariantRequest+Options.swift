@@ -4,6 +4,7 @@ import CommandOptions
 import Compression
 import Datasets
 import Messaging
+import Objectives
 import Planning
 import Platform
 import Preparation
@@ -36,6 +37,7 @@ extension VariantRequest {
         needsDetails = output.isDetailed || given.json != nil || console.host != nil
         order = given.order.flatMap(RowOrder.init)
         hasGivenOptimizer = given.optimizer != nil || given.momentum != nil
+        penalties = Penalties(l2: given.l2, weightDecay: given.weightDecay)
         modelIn = given.modelIn
         savesModel = given.modelOut != nil
         replay = given.replay

@@ -176,7 +176,8 @@ struct LinearRows: Sendable {
     @inline(__always) func differentiate(_ index: Int) -> Bool {
         let label = unsafe Double(labels[index])
         switch rows.loss {
-        case .logistic: outputs[0] = LogisticLoss.derivative(outputs[0], label)
+        // The negative class is -1 in sparse rows, and 0 in dense rows.
+        case .logistic: outputs[0] = LogisticLoss.derivative(outputs[0], label > 0 ? 1 : -1)
         case .hinge: outputs[0] = HingeLoss.derivative(outputs[0], label)
         case .squared: outputs[0] = SquaredLoss.derivative(outputs[0], label)
         case nil:

@@ -100,14 +100,7 @@ extension SoftmaxProblem {
 
 extension DenseProblem {
     package var capabilities: ProblemCapabilities {
-        let isSoftmax = network.loss == .softmax
-        let lastClass = isSoftmax ? Float(network.outputs - 1) : 0
-        let linearRows: LinearRows? =
-            if network.hidden.isEmpty {
-                LinearRows(self, dense: train, outputs: network.outputs, loss: isSoftmax ? nil : .squared)
-            } else {
-                nil
-            }
+        let lastClass = Float(max(0, network.classCount - 1))
         var capabilities = ProblemCapabilities(
             inPlace: self, linearRows: linearRows,
             layers: LayerSizes(widths: [network.inputs] + network.hidden + [network.outputs]),
@@ -115,10 +108,10 @@ extension DenseProblem {
                 try DenseProblem(network: network, train: train.relabelled { lastClass - $0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] isOnTrain in
-                train.constantLoss(isSoftmax ? nil : .squared, classes: network.outputs, on: isOnTrain ? nil : test)
+                train.constantLoss(lossKind, classes: network.classCount, on: isOnTrain ? nil : test)
             })
         capabilities.steepestRow = capabilities.linearRows.flatMap(steepestRow.of)
-        if !isSoftmax && !network.hidden.isEmpty {
+        if network.loss == .squared && !network.hidden.isEmpty {
             capabilities.networkCurvature = { [self] () throws(InputError) in
                 try NetworkCurvature(network, LinearRows(self, dense: train, outputs: network.outputs, loss: .squared))
             }

@@ -68,7 +68,9 @@ extension DenseProblem: SampledProblem {
         return try DenseProblem(network: network, train: rows, test: held)
     }
 
-    package var minorityShare: Double { network.loss == .softmax ? train.minorityShare(classes: network.outputs) : 1 }
+    package var minorityShare: Double {
+        network.loss == .squared ? 1 : train.minorityShare(classes: network.classCount)
+    }
 }
 
 extension RatingsProblem: SampledProblem {

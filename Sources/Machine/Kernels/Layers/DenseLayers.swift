@@ -11,7 +11,7 @@ internal import Platform
     typealias WideKernels = LayerKernels
 #endif
 
-/// The dense layers of a network, or the single one of a softmax.
+/// The dense layers of a network, or the single one of a linear model.
 ///
 /// In the parameters x, each layer has a row of weights for each output, and then its biases. On sparse rows the first
 /// layer has no inputs here. Its weights are a separate table with a row for each feature, which precedes x.
@@ -23,6 +23,7 @@ internal import Platform
 /// the derivatives of each hidden layer, and ends with the scores.
 @unsafe package struct DenseLayers {
     package enum Activation: Sendable { case relu, tanh, gelu }
+    package enum Loss: Sendable { case softmax, logistic, squared }
 
     /// Owns the memory that `layers` refers to. Workers copy `layers`, so that they share no reference count.
     @safe package final class Layout: @unchecked Sendable {
@@ -30,8 +31,8 @@ internal import Platform
 
         package let layers: DenseLayers
 
-        /// `widths` begin with the number of inputs. Without a softmax, the loss is the squared error.
-        package init(widths: [Int], activation: Activation, isSoftmax: Bool) {
+        /// `widths` begin with the number of inputs.
+        package init(widths: [Int], activation: Activation, loss: Loss) {
             let storage = UnsafeMutableBufferPointer<Layer>.allocate(capacity: widths.count - 1)
             var parameterCount = 0
             var traceCount = 0
@@ -52,7 +53,7 @@ internal import Platform
                 parameterCount += (inputs + 1) * outputs
             }
             unsafe layers = DenseLayers(
-                layers: storage.baseAddress!, last: storage.count - 1, activation: activation, isSoftmax: isSoftmax,
+                layers: storage.baseAddress!, last: storage.count - 1, activation: activation, loss: loss,
                 traceCount: oddLines(traceCount), parameterCount: parameterCount)
         }
 
@@ -92,7 +93,7 @@ internal import Platform
     /// The index of the last layer.
     let last: Int
     private let activation: Activation
-    private let isSoftmax: Bool
+    private let loss: Loss
     package let traceCount: Int
     package let parameterCount: Int
     /// Whether to use the kernels for AVX-512.
@@ -210,7 +211,7 @@ internal import Platform
     /// if a derivative is not finite.
     @inline(__always) func pass(_ batch: Batch, labels: UnsafePointer<Float>, _ x: ParameterPointer) -> Bool {
         // Two classes after a ReLU have a kernel that does all the work of the last layer.
-        let hasTwoClassKernel = unsafe isSoftmax && outputs == 2 && activation == .relu && last > 0
+        let hasTwoClassKernel = unsafe loss == .softmax && outputs == 2 && activation == .relu && last > 0
         guard hasTwoClassKernel else {
             unsafe forward(batch, x)
             var isFinite = true
@@ -232,11 +233,14 @@ internal import Platform
         return isFinite
     }
 
-    /// Replaces a row's scores by the derivatives of its loss. Returns false if they are not finite. For a softmax,
+    /// Replaces a row's scores by the derivatives of its loss. Returns false if they are not finite. For classes,
     /// `label` is the index of the class, and -1 also stands for class 0.
     @inline(__always) package func differentiate(_ scores: UnsafeMutablePointer<Float>, label: Float) -> Bool {
-        if unsafe isSoftmax { return unsafe softmaxDerivatives(scores, label: max(0, Int(label)), classes: outputs) }
-        unsafe scores[0] -= label
+        switch unsafe loss {
+        case .softmax: return unsafe softmaxDerivatives(scores, label: max(0, Int(label)), classes: outputs)
+        case .logistic: unsafe scores[0] = logisticDerivative(scores[0], label: label)
+        case .squared: unsafe scores[0] -= label
+        }
         return unsafe scores[0].isFinite
     }
 

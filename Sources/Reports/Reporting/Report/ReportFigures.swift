@@ -117,13 +117,20 @@ extension RunRecord {
         let checksum = identity?[RunIdentity.data]
         let hasSameRows = checksum != nil && checksum != "0" && checksum == other.identity?[RunIdentity.data]
         let rowPairs = hasSameRows ? [] : [(rows(train), rows(other.train)), (testRows(self), testRows(other))]
-        // The objective of a neural network names its loss, and then its layers. These do not change what the loss
-        // means.
-        func objective(_ run: RunRecord) -> String {
-            let name = run.settings.objective
-            return "objective " + (run.network == nil ? name : String(name.prefix { $0 != " " }))
-        }
-        return (rowPairs + [(objective(self), objective(other))]).first { $0.0 != $0.1 }
+        let objectives = ("objective \(lossName)", "objective \(other.lossName)")
+        let haveSameLoss = isLogLossOfTwoClasses && other.isLogLossOfTwoClasses
+        return (rowPairs + (haveSameLoss ? [] : [objectives])).first { $0.0 != $0.1 }
+    }
+
+    /// The objective without the layers of a neural network, which do not change what the loss means.
+    private var lossName: String {
+        network == nil ? settings.objective : String(settings.objective.prefix { $0 != " " })
+    }
+
+    /// Whether the loss is logistic, or a softmax of two classes. Only two classes have an AUC.
+    private var isLogLossOfTwoClasses: Bool {
+        let hasTwoClasses = network?.outputs == 2 || points.contains { $0.auc != nil }
+        return lossName == "logistic" || (lossName == "softmax" && hasTwoClasses)
     }
 }
 

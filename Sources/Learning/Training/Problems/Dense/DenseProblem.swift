@@ -46,11 +46,25 @@ package final class DenseProblem: MinibatchProblem {
     package var hasHessian: Bool { network.hidden.isEmpty || network.activation != .relu }
     package var dataChecksum: UInt64 { train.checksum }
 
-    /// Without hidden layers, this is 1 / (c mean norm((x, 1))^2 + l2), with c = 1/2 for softmax and 1 for squared
-    /// loss. It is at most 1/L for the gradient over all rows. With hidden layers, it is 1 / (10 + l2).
+    /// Without hidden layers, this is 1 / (c mean norm((x, 1))^2 + l2), with c = `LinearRows.curvature`. It is at
+    /// most 1/L for the gradient over all rows. With hidden layers, it is 1 / (10 + l2).
     package var automaticStepSize: Double {
-        guard network.hidden.isEmpty else { return 1 / (10 + network.l2) }
-        return 1 / ((network.loss == .softmax ? 0.5 : 1) * (1 + train.meanRowNormSquared) + network.l2)
+        guard let linearRows else { return 1 / (10 + network.l2) }
+        return 1 / (linearRows.curvature * (1 + train.meanRowNormSquared) + network.l2)
+    }
+
+    /// The loss as linear models name it; nil for softmax.
+    var lossKind: LossKind? {
+        switch network.loss {
+        case .softmax: nil
+        case .logistic: .logistic
+        case .squared: .squared
+        }
+    }
+
+    /// Nil if the model has hidden layers.
+    var linearRows: LinearRows? {
+        network.hidden.isEmpty ? LinearRows(self, dense: train, outputs: network.outputs, loss: lossKind) : nil
     }
 
     package func initialParameters(seed: UInt64) -> [Float] { network.initialParameters(seed: seed) }
@@ -152,7 +166,7 @@ extension DenseProblem: InPlaceProblem {
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {
         try MergePeriod(
             train, outputs: network.outputs,
-            curvature: network.loss == .softmax ? meanClassCurvature(classes: network.outputs) : 1,
+            curvature: network.loss == .squared ? 1 : meanClassCurvature(classes: network.classCount),
             l2: Float(network.l2), largestEigenvalue: RowSample(capabilities.linearRows!).largestEigenvalue,
             replicas: replicas, rows: rows)
     }
