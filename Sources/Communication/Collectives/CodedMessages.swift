@@ -134,6 +134,9 @@ public class CodedMessages {
     package private(set) var uncompressedBytes = 0
     /// The size of the encoded messages. `uncompressedBytes / encodedBytes` is the codec's true compression ratio K.
     package private(set) var encodedBytes = 0
+    /// The bytes of the encoded messages that this rank has sent or passed on.
+    package var sentBytes: Int { sentInExchanges }
+    private var sentInExchanges = 0
     /// Bytes of the messages that this rank has sent and received.
     private(set) var exchangedBytes = 0
     /// The number of messages that this rank has sent and received.
@@ -194,6 +197,7 @@ public class CodedMessages {
             if !(error is FabricError) { communicator.withdraw(because: error) }
             throw error
         }
+        sentInExchanges += communicator.sent.bytes - sent.bytes
         exchangedBytes += communicator.sent.bytes - sent.bytes + communicator.received.bytes - received.bytes
         exchangedMessages +=
             communicator.sent.messages - sent.messages + communicator.received.messages - received.messages

@@ -38,6 +38,9 @@ package final class CompressedUpload: CodedMessages {
         }
     }
 
+    /// Each upload is sent once.
+    package override var sentBytes: Int { encodedBytes }
+
     /// Adds a vector that was encoded elsewhere to the compression statistics.
     package func countUpload(encodedBytes: Int) { count(floats: elements, encodedBytes: encodedBytes) }
 

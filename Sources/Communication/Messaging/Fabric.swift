@@ -200,6 +200,9 @@ package final class Fabric: Sendable {
     /// sent. Any thread may call this. Has no effect on the other clocks.
     package func endWallWaits() { failure.signals.endWallWaits() }
 
+    /// The time on the wall clock, as `Communicator.now` gives it; nil on other clocks.
+    package var wallSeconds: Double? { wall?.seconds }
+
     /// Closes all windows: they take no more updates, and pushes that are still in flight on the wall clock are lost.
     /// Any thread may call this, but not on the virtual clock.
     package func closeWindows() {

@@ -76,7 +76,7 @@ public final class Experiment {
     }
 
     package func resume(_ stored: [RunRecord], of path: String) throws -> Int {
-        let matched = try FinishedRuns.match(stored, to: runs.map(\.identity), path: path)
+        let matched = try FinishedRuns.match(stored, to: runs, path: path)
         try scheduler.take(matched)
         studyState?.trials.storedTables = stored.filter { $0.status == .interrupted }.flatMap(\.lossTables)
         return matched.count { $0 != nil }

@@ -10,13 +10,12 @@ internal import Training
 enum FinishedRuns {
     private static let otherFile = "runs of this version; give \(Setting.json) another file"
 
-    /// Returns the stored record for each of `identities`; nil if that run is missing or was interrupted.
+    /// Returns the stored record for each of `runs`; nil if that run is missing or was interrupted.
     ///
     /// Throws if the file at `path` has a finished run that matches no identity, because saving the file again would
-    /// lose that run.
-    static func match(_ stored: [RunRecord], to identities: [RunIdentity], path: String) throws(InputError)
-        -> [RunRecord?]
-    {
+    /// lose that run. Also throws if a stored run had another default, because its seeds must not mix with new ones.
+    static func match(_ stored: [RunRecord], to runs: [PreparedRun], path: String) throws(InputError) -> [RunRecord?] {
+        let identities = runs.map(\.identity)
         // For each identity, the indices that still lack a record. The first comes last, for `popLast`.
         var unmatched = Dictionary(grouping: identities.indices.reversed()) { identities[$0] }
         var records = [RunRecord?](repeating: nil, count: identities.count)
@@ -30,6 +29,10 @@ enum FinishedRuns {
             let isAlreadyMatched = unmatched[identity] == []
             if isAlreadyMatched && record.varied != nil && record.deterministic { continue }
             guard let index = unmatched[identity]?.popLast() else { throw refusal(identity, identities, at: place) }
+            if let (name, before, now) = runs[index].needs.changedDefault(since: record) {
+                throw InputError(
+                    at: place, found: "a run with \(name)=\(before), whose default is now \(now)", expected: otherFile)
+            }
             records[index] = record
         }
         // Interrupted runs are repeated, but a file from a different command must not be overwritten.

@@ -26,6 +26,12 @@ struct MethodRevision: Sendable {
         MethodRevision(name: "dropped gradients", number: 2) { run, _ in
             run.options.algorithm.facts.hasSetting("take")
         },
+        MethodRevision(name: "robust rules in federated rounds", number: 2) { run, needs in
+            needs.isFederated && run.options.exchange.attack != nil && run.options.exchange.aggregate != nil
+        },
+        MethodRevision(name: "time limits", number: 2) { run, needs in
+            run.options.maxSeconds != nil && (needs.isFederated || needs.stopsAtHorizon)
+        },
         MethodRevision(name: "lazy momentum", number: 2) { run, _ in
             let optimizer = run.options.stepRule.optimizer
             return optimizer.isLazy && !optimizer.facts.isAdaptive && run.options.algorithm.facts.hasSetting("state")

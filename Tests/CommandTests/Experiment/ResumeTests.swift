@@ -36,6 +36,21 @@ import Testing
         try expectRefusal("train data @options --json options", in: workspace, ["options"])
     }
 
+    /// An earlier version is imitated by a run with that version's default, whose record does not name it as given.
+    @Test(arguments: [("backup-workers", ":take=2", "take=2"), ("csgd", ":codec=quantize:bits=8", "codec=quantize")])
+    func `a run with another default is not mixed with new seeds`(algorithm: String, old: String, named: String) throws
+    {
+        let job = "\(train) --step-size 0.1 --json r.json --algorithm \(algorithm)"
+        #expect(try workspace.relaxed("\(job) --seeds 2").code == 0)
+        var record = try #require(try JSONSerialization.jsonObject(with: workspace.bytes("r.json")) as? [String: Any])
+        let earlier = try workspace.runs("\(train) --step-size 0.1 --algorithm \(algorithm)\(old) --seeds 2")
+        record["runs"] = zip(try stored(), earlier).map { now, then in
+            now.json.merging(then.json.filter { $0.key == "exchange" }) { $1 }
+        }
+        try workspace.write("r.json", JSONSerialization.data(withJSONObject: record))
+        try expectRefusal("\(job) --seeds 4 --resume", in: workspace, ["--resume", named, "default is now"])
+    }
+
     @Test func `an interrupted run of another command is not overwritten`() throws {
         #expect(try workspace.relaxed("\(train) --algorithm dsgd --json r.json").code == 0)
         try workspace.write("r.json", workspace.text("r.json").replacing("\"completed\"", with: "\"interrupted\""))

@@ -100,4 +100,16 @@ import Testing
             "train data --algorithm fedavg --rounds 3 --epochs 2", in: workspace, ["--rounds", "--epochs"])
         try expectRefusal("bench mailboxes --rounds 1001", in: workspace, ["1 to 1000"])
     }
+
+    /// A round draws 10 clients, and so on average a fifth of the attackers.
+    @Test(arguments: [("trimmed-mean", 5, 4), ("trimmed-mean", 3, 3), ("krum", 5, 3)])
+    func `a robust rule allows for the attackers that a round can draw`(rule: String, attackers: Int, f: Int) throws {
+        let job =
+            "train \(virtual) --algorithm fedavg:participants=0.2 --workers 50 --rounds 30 --step-size 0.5 "
+            + "--byzantine \(attackers):sign-flip:100 --aggregate"
+        let losses = try [rule, "\(rule):\(f)", "\(rule):1"].map { rule in
+            try #require(try workspace.runs("\(job) \(rule)")[0].lastPoint["loss"] as? Double)
+        }
+        #expect(losses[0] == losses[1] && losses[0] != losses[2] && losses[0] < log(2))
+    }
 }

@@ -6,12 +6,21 @@ extension Communicator {
     /// own straggler factor.
     ///
     /// On the virtual clock no other rank runs during `body`, so ranks can share the buffers that it uses.
-    package func compute<Result>(steps: Int, seconds: (Int) -> Double, _ body: () -> Result) throws -> Result {
-        guard isModel else { return unmodelled(body) }
+    ///
+    /// A modelled clock begins at most one of them after the `deadline`. `body` gets the number that it has charged.
+    package func compute<Result>(
+        steps: Int, until deadline: Double? = nil, seconds: (Int) -> Double, _ body: (_ steps: Int) -> Result
+    ) throws -> Result {
+        guard isModel else { return unmodelled { body(steps) } }
+        let secondsLeft = deadline.map { $0 - now } ?? .infinity
         var duration = 0.0
+        var step = 0
         // The earlier steps run no code, and only contribute their durations.
-        for step in 0..<steps - 1 { duration += try timed(seconds(step), isStep: true, {}).seconds }
-        let (result, lastDuration) = try timed(seconds(steps - 1), isStep: true, body)
+        while step < steps - 1 && duration < secondsLeft {
+            duration += try timed(seconds(step), isStep: true, {}).seconds
+            step += 1
+        }
+        let (result, lastDuration) = try timed(seconds(step), isStep: true) { body(step + 1) }
         let start = now
         try call { () throws(FabricError) in try transport.endComputation(seconds: duration + lastDuration) }
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: start, to: now)

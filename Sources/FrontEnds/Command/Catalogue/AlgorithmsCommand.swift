@@ -37,6 +37,8 @@ struct CatalogueEntry: JSONRecord {
     let example: String
     /// The update rule; nil for a codec.
     var rule: String?
+    /// Where the code departs from `rule`; nil for a codec.
+    var safeguards: [String]?
 
     init(_ facts: AlgorithmFacts) {
         name = facts.name
@@ -44,6 +46,7 @@ struct CatalogueEntry: JSONRecord {
         section = facts.section
         settings = facts.settings
         rule = facts.rule
+        safeguards = facts.safeguards
         options = facts.listedSettings.map(\.description).sorted()
         example = "relaxed train \(Options.run.algorithm) \(facts.name)"
     }
@@ -59,6 +62,7 @@ struct CatalogueEntry: JSONRecord {
     var json: JSONObject {
         [
             "name": name, "summary": summary, "section": section, "options": options, "example": example, "rule": rule,
+            "safeguards": safeguards,
             "settings": settings.map {
                 ["name": $0.key, "standard": $0.standard, "summary": $0.summary] as JSONObject
             },
@@ -130,6 +134,7 @@ struct CatalogueEntry: JSONRecord {
     private var text: String {
         var lines = ["\(name): \(summary) (\(source))"]
         if let rule { lines += ["", "update: \(rule)", Self.legend(of: rule)] }
+        if let safeguards, !safeguards.isEmpty { lines += [""] + safeguards.map { "safeguard: \($0)" } }
         if !settings.isEmpty {
             lines += [
                 "", "Settings follow the name, as in \(name):\(settings[0].key)=\(settings[0].standard ?? "...")",

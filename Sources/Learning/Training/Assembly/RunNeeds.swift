@@ -18,6 +18,14 @@ package struct RunNeeds: Sendable {
     package private(set) var coding: MessageCoding?
     /// The defaults that follow from the modelled network or from the codec, in the spelling of `RunIdentity`.
     package private(set) var resolved: [Setting: String] = [:]
+    /// The settings of the algorithm that the user has left to their defaults, with their values.
+    package let defaultSettings: [String: String]
+    /// The number of gradients that a step waits for; nil if it takes all.
+    package private(set) var gradientsTaken: Int?
+    /// Whether a server trains with clients in rounds.
+    package private(set) var isFederated = false
+    /// Whether the ranks stop at a `StepHorizon`, because their messages would spread a request to stop too slowly.
+    package private(set) var stopsAtHorizon = false
     /// The bytes that the run takes in addition to its problem.
     package let bytes: Int
     /// The bytes that the extra runs of a study take in addition to `bytes`.
@@ -52,6 +60,7 @@ package struct RunNeeds: Sendable {
     {
         let parts = try RunParts.check(problem, workers: workers, options)
         epochs = parts.run.options.epochs
+        defaultSettings = options.algorithm.values.filter { options.algorithm.tree[$0.key] == nil }
         stepSize = parts.step.size.start ?? 1
         mayBeRepeated = parts.mayBeRepeated
         isPlainSGDWithDelays = parts.isPlainSGDWithDelays
@@ -74,6 +83,9 @@ package struct RunNeeds: Sendable {
             ranks = rankPlan.algorithm.ranks(workers: parts.run.workers)
             collective = rankPlan.exchange.name
             coding = rankPlan.exchange.coding
+            gradientsTaken = rankPlan.algorithm.gradientsTaken
+            isFederated = rankPlan.federation != nil
+            stopsAtHorizon = StepHorizon.isNeeded(by: rankPlan.algorithm.stopLatency)
             hasDenseSteps = problem.hasSparseGradients && parts.passesPerStep > 0
             spreadsPenalty = rankPlan.sparseRows?.hasSparseGradients == false
             let hasFurtherLists = rankPlan.exchange.sendsLists || parts.run.penaltyAfterSum > 0

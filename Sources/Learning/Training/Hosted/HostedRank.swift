@@ -123,7 +123,7 @@ final class HostedRank {
         // The first closure gives the cost of the computation: that of one minibatch.
         try worker.compute(steps: 1) { _ in
             1
-        } body: {
+        } body: { _ in
             if !isRepeated { worker.sampler.advance(rows: rows) }
             return minibatches.gradientOfChosenRows(by: minibatches.source!, at: worker.x, into: worker.gradient)
         }

@@ -80,6 +80,8 @@ struct Segment {
     let stepSize: EpochStepSize
     /// When the time limit ends the run, on the monotonic clock.
     var deadline: UInt64?
+    /// Postpones `deadline` after a suspension; nil if it is final.
+    var timeLimit: TimeLimit?
     /// The updates after which a worker has finished the run; nil if only its epochs end it.
     var steps: UInt64?
     /// The user's request to stop.
@@ -92,9 +94,28 @@ struct Segment {
     /// Whether to stop before the end of the segment.
     var isOver: Bool {
         if stop.isRequested || halt.isRequested { return true }
-        guard let deadline, monotonicNanoseconds() >= deadline else { return false }
+        guard let deadline else { return false }
+        let overdueSeconds = (Double(monotonicNanoseconds()) - Double(deadline)) / 1e9
+        guard overdueSeconds >= 0, timeLimit?.isReached(overdueBy: overdueSeconds) ?? true else { return false }
         expiry.request()
         return true
+    }
+
+    /// The same segment for a trainer that began it at the time `start`, and reports `seconds` of it as training so
+    /// far. Its deadline counts only that time.
+    func counting(_ seconds: Double, since start: UInt64) -> Segment {
+        let elapsedSeconds = Double(monotonicNanoseconds() - start) / 1e9
+        var segment = self
+        segment.deadline = deadline.map { $0.adding(seconds: elapsedSeconds - seconds) }
+        return segment
+    }
+}
+
+extension UInt64 {
+    /// This time in nanoseconds, moved by `seconds` in either direction.
+    fileprivate func adding(seconds: Double) -> UInt64 {
+        let nanoseconds = Swift.max(0, Double(self) + seconds * 1e9)
+        return UInt64(exactly: nanoseconds.rounded()) ?? .max
     }
 }
 
@@ -105,6 +126,7 @@ struct Segment {
 final class InPlaceRunner: Runner {
     let run: InPlaceSetup
     let trainer: any SharedTrainer
+    let timeLimit: TimeLimit? = TimeLimit()
     /// The checksum of the initial model; nil if that is all zeros.
     private var startChecksum: UInt64?
 
@@ -200,7 +222,7 @@ final class InPlaceRunner: Runner {
         let limit = run.plan.options.maxSeconds
         let segment = Segment(
             index: index, count: count, stepSize: gamma,
-            deadline: limit.map { monotonicNanoseconds(in: $0 - secondsBefore) },
+            deadline: limit.map { start.adding(seconds: $0 - secondsBefore) }, timeLimit: timeLimit,
             steps: run.plan.options.steps.map { UInt64($0) }, stop: run.stop)
         let (seconds, isFinite) = try trainer.train(segment) {
             updateState(Double(monotonicNanoseconds() - start) / 1e9)
@@ -209,10 +231,13 @@ final class InPlaceRunner: Runner {
         updateState(seconds)
         // The trainer does not count the time in which threads wake up, but the deadline does. A segment that the
         // deadline cut short must end the run. Otherwise the next one would begin, and the rest of this be skipped.
-        if segment.expiry.isRequested, let limit { state.seconds = max(state.seconds, limit) }
+        if segment.expiry.isRequested, let limit {
+            state.seconds = max(state.seconds, limit + (timeLimit?.suspendedSeconds ?? 0))
+        }
         if !isFinite { return .notFinite }
         let hasAllSteps = segment.steps.map { trainer.updates >= $0 * UInt64(run.team.count) } ?? false
-        let isOutOfTime = state.seconds >= (limit ?? .infinity)
+        let overdueSeconds = state.seconds - (limit ?? .infinity)
+        let isOutOfTime = segment.expiry.isRequested || timeLimit?.isReached(overdueBy: overdueSeconds) == true
         return hasAllSteps || run.stop.isRequested || isOutOfTime ? .over : .goesOn
     }
 

@@ -174,7 +174,10 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         let team = run.team
         let stretches = sampler?.stretchCount(segments: segment.count) ?? 1
         var seconds = 0.0
-        for stretch in 0..<stretches where stretch == 0 || !segment.isOver {
+        let start = monotonicNanoseconds()
+        for stretch in 0..<stretches {
+            let segment = segment.counting(seconds, since: start)
+            if stretch > 0 && segment.isOver { break }
             let windows = sampler?.nextWindows()
             let updatesBefore = updates
             activities?.resume(segment)

@@ -34,6 +34,7 @@ final class RankSchedule: Sendable {
     let computeSeconds: Double?
     /// The user's time limit, in seconds of training.
     let secondsLimit: Double?
+    let timeLimit: TimeLimit
     /// The user's stop request.
     let stop: StopRequest
     let pauses: PauseRule
@@ -61,14 +62,20 @@ final class RankSchedule: Sendable {
     /// because all ranks report at the same instant, and would wake each other one by one.
     private let reached = PaddedCounter()
     private let modelled = PaddedCounter()
+    /// The bit pattern of `deadline`; 0 until a rank has begun.
+    private let latestDeadline = PaddedCounter()
 
-    init(_ plan: RankPlan, segments: Int, computeSeconds: Double?, stop: StopRequest, workerRows: [Int]) {
+    init(
+        _ plan: RankPlan, segments: Int, computeSeconds: Double?, stop: StopRequest, workerRows: [Int],
+        timeLimit: TimeLimit = TimeLimit()
+    ) {
         self.workerRows = workerRows
         let algorithm = plan.algorithm
         let options = plan.run.options
         segmentsPerEpoch = segments
         self.computeSeconds = computeSeconds
         self.stop = stop
+        self.timeLimit = timeLimit
         run = plan.run
         stepSize = plan.stepSize
         annealing = plan.stepSize.annealing?.shape
@@ -152,6 +159,11 @@ final class RankSchedule: Sendable {
     var reachedSeconds: Double { reached.longestSeconds }
     /// The seconds of training by the modelled delays alone, as if this machine had kept up with the `wall` clock.
     var modelledSeconds: Double { modelled.longestSeconds }
+
+    /// When the time limit ends the run, on the ranks' clock; nil without a limit, and before the ranks have begun.
+    var deadline: Double? { latestDeadline.longestSeconds > 0 ? latestDeadline.longestSeconds : nil }
+
+    func note(deadline: Double) { latestDeadline.note(seconds: deadline) }
 
     func note(reached: Double, modelled: Double) {
         self.reached.note(seconds: reached)

@@ -25,9 +25,10 @@ public struct AggregationRule: Sendable, Equatable, CustomStringConvertible {
     public static let geometricMedian = AggregationRule(GeometricMedianRule.self)
 
     /// The mean of each coordinate without its f smallest and f largest values. Default: f is the number of Byzantine
-    /// workers.
+    /// workers that a round can have, and less than half of its workers.
     public static func trimmedMean(dropping f: Int? = nil) -> Self { Self(TrimmedMean.self, f) }
-    /// The vector that is closest to its N - f - 2 nearest others. Default: f is the number of Byzantine workers.
+    /// The vector that is closest to its N - f - 2 nearest others. Default: f is the number of Byzantine workers
+    /// that a round can have, as far as N > 2 f + 2.
     public static func krum(tolerating f: Int? = nil) -> Self { Self(Krum.self, f) }
     /// Centred clipping: adds the mean of the vectors' differences from the previous result to that result. Each
     /// difference is first clipped to the length `radius`. Default radius: the median length of the differences.
@@ -55,8 +56,9 @@ public struct AggregationRule: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// Creates the rule for a run. Throws if it gives no guarantee for `workers` workers, of which `liars` are
-    /// Byzantine.
-    func make(workers: Int, liars: Int) throws(InputError) -> any RobustRule {
-        try Self.builtIn[index].init(RuleRequest(text: description, workers: workers, liars: liars))
+    /// Byzantine on average. `mostLiars` is their largest number. Default: `liars`.
+    func make(workers: Int, liars: Int, mostLiars: Int? = nil) throws(InputError) -> any RobustRule {
+        let request = RuleRequest(text: description, workers: workers, liars: liars, mostLiars: mostLiars ?? liars)
+        return try Self.builtIn[index].init(request)
     }
 }

@@ -19,8 +19,10 @@ protocol RobustRule: Sendable {
 struct RuleRequest {
     let text: String
     let workers: Int
-    /// The number of Byzantine workers.
+    /// The number of Byzantine workers. If the workers are drawn anew for each round, it is their mean number.
     let liars: Int
+    /// The largest number of Byzantine workers that a round can have.
+    let mostLiars: Int
 
     private var name: Substring { text.prefix { $0 != ":" } }
     /// The text after the colon; nil without one.
@@ -36,9 +38,12 @@ struct RuleRequest {
         if 2 * liars >= workers { throw refusal("more honest workers than liars") }
     }
 
-    /// The number f of Byzantine workers to tolerate. Default: `liars`. Throws unless N > 2 f + `spare`.
+    /// The number f of Byzantine workers to tolerate. Throws unless N > 2 f + `spare`. Default: `mostLiars`, or the
+    /// largest f that this condition admits.
     func tolerated(spare: Int) throws(InputError) -> Int {
-        let requested: Int? = if let number { Int(number) } else { liars }
+        let admitted = (workers - spare - 1) / 2
+        let usual = max(liars, min(mostLiars, admitted))
+        let requested: Int? = if let number { Int(number) } else { usual }
         guard let f = requested, f >= liars else {
             throw refusal("\(name):F, where F is a whole number and at least the number of liars")
         }

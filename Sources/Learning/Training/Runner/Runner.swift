@@ -28,6 +28,9 @@ protocol Runner: AnyObject {
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd
 
+    /// The part of the time limit that follows suspensions. Default: nil, so that suspensions count.
+    var timeLimit: TimeLimit? { get }
+
     /// Saves the current model as the one to keep.
     func keep()
 
@@ -54,6 +57,7 @@ protocol Runner: AnyObject {
 extension Runner {
     func segmentCount(perEpoch: Int, epochs: Int) -> Int { perEpoch * epochs }
     func isProbe(_ segment: Int) -> Bool { false }
+    var timeLimit: TimeLimit? { nil }
 
     /// The number of segments that a run with `options` makes, unless a stop rule ends it.
     func segmentCount(perEpoch: Int, _ options: TrainingOptions) -> Int {
@@ -72,8 +76,12 @@ extension Runner {
         if !plan.hasRealTimes { return try train(segment: segment, of: count, &state, progress) }
         let before = state.seconds
         var suspensions = Suspensions(busyThreads: min(plan.workers, Affinity.processCPUCount))
+        let suspendedBefore = state.suspendedSeconds
+        timeLimit?.note(suspendedSeconds: suspendedBefore, continuations: suspensions.notedContinuations)
         let end = try train(segment: segment, of: count, &state) {
             suspensions.note()
+            timeLimit?.note(
+                suspendedSeconds: suspendedBefore + suspensions.seconds, continuations: suspensions.notedContinuations)
             progress($0)
         }
         suspensions.note()
@@ -82,6 +90,8 @@ extension Runner {
         // suspension, the suspension fell into that work.
         let containsSuspension = countedSeconds > suspensions.seconds / 2
         if containsSuspension { state.suspendedSeconds += min(countedSeconds, suspensions.seconds) }
+        timeLimit?.note(suspendedSeconds: state.suspendedSeconds, continuations: suspensions.notedContinuations)
+        state.postponedSeconds = timeLimit?.suspendedSeconds ?? 0
         return end
     }
 

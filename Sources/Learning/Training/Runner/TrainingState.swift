@@ -36,10 +36,12 @@ struct TrainingState {
     private(set) var keptPoint = 0
     /// The initial loss plus penalty, on the test rows if there are any. `hasDiverged` compares later values with it.
     private var valueAtStart = 0.0
-    /// The time of training, which a time limit bounds.
+    /// The time of training.
     var seconds = 0.0
     /// The part of it in which the process was suspended. No reported time includes that.
     var suspendedSeconds = 0.0
+    /// The seconds by which suspensions have postponed the time limit.
+    var postponedSeconds = 0.0
     var awakeSeconds: Double { seconds - suspendedSeconds }
     /// The part of `seconds` in which workers ordered their rows.
     var orderSeconds = 0.0
@@ -159,7 +161,8 @@ struct TrainingState {
         // have stopped.
         if isLast && stop.isRequested { return .interrupted }
         // A replay makes all recorded updates, however long they take.
-        if isLast, options.replay == nil, let limit = options.maxSeconds, seconds >= limit { return .timeLimit }
+        let isOutOfTime = options.maxSeconds.map { seconds >= $0 + postponedSeconds } ?? false
+        if isLast && isOutOfTime && options.replay == nil { return .timeLimit }
         if let patience = options.patience, last - keptPoint >= patience { return .stoppedEarly }
         return nil
     }

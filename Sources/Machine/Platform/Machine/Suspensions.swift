@@ -22,15 +22,17 @@ package struct Suspensions {
         package static var now: Reading {
             var used = timespec()
             unsafe clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used)
-            // Relaxed: the count publishes nothing.
             return Reading(
                 seconds: Double(monotonicNanoseconds()) / 1e9,
                 processorSeconds: Double(used.tv_sec) + Double(used.tv_nsec) / 1e9,
-                continuations: Suspensions.continuations.load(ordering: .relaxed))
+                continuations: Suspensions.continuationCount)
         }
     }
 
     private static let continuations = Atomic(0)
+
+    /// The number of SIGCONT signals so far. Relaxed: the count publishes nothing.
+    package static var continuationCount: Int { continuations.load(ordering: .relaxed) }
 
     /// Installs the handler of SIGCONT. Without it, no suspension is found.
     package static func watch() {
@@ -41,6 +43,8 @@ package struct Suspensions {
 
     /// The total time for which the process was suspended.
     package private(set) var seconds = 0.0
+    /// The number of SIGCONT signals that `seconds` covers.
+    package var notedContinuations: Int { last.continuations }
     private let busyThreads: Int
     private var last: Reading
     /// The idle time before the last reading; 0 if it has already counted as a suspension.

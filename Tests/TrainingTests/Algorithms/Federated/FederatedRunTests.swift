@@ -36,7 +36,10 @@ import Testing
         let plain = try wide.run("\(name):period=1", rounds: 1).record
         let coded = try wide.run("\(name):period=1", rounds: 1) { $0.exchange.codec = codec }.record
         let uploads = name == "scaffold" ? 8.0 : 4
-        #expect(coded.exchange?.compressionRatio == 4_000 / bytes && coded.exchange?.errorFeedback == false)
+        // The ratio covers the downloads, too.
+        let ratio = try #require(coded.exchange?.compressionRatio)
+        #expect(abs(ratio - plain.exchange!.bytesPerIteration / coded.exchange!.bytesPerIteration) < 1e-9)
+        #expect(coded.exchange?.errorFeedback == false)
         let saved = plain.exchange!.bytesPerIteration - coded.exchange!.bytesPerIteration
         #expect(saved == uploads * (4_000 - bytes))
     }
@@ -108,7 +111,8 @@ import Testing
         throws
     {
         let limited = try problem.run("\(name):period=2", rounds: 1_000) { $0.maxSeconds = 5 }.record
-        #expect(limited.status == .timeLimit && limited.seconds == 6 && limited.updates == 3)
+        // A round takes 2 s. The limit falls into the third, which is discarded.
+        #expect(limited.status == .timeLimit && limited.seconds == 6 && limited.updates == 2)
         for codec in [nil, try CodecConfiguration(parsing: "top-k")] {
             let record = try problem.run("\(name):period=50", rounds: 1_000) {
                 $0.stepSize = StepSize(1e4)

@@ -17,6 +17,15 @@ import Testing
 
     @Test(arguments: [PlainLinearModel.Kind.squared, .denseSoftmax], ["native", "wall", "virtual"])
     func `the warm-up and the compressed steps equal a plain loop`(kind: PlainLinearModel.Kind, clock: String) throws {
+        try expectPlainLoop(kind, clock: clock, floor: nil)
+    }
+
+    @Test(arguments: [0.0, 0.9]) func `the floor is the given share of the mean`(floor: Double) throws {
+        try expectPlainLoop(.squared, clock: "virtual", floor: floor)
+    }
+
+    private func expectPlainLoop(_ kind: PlainLinearModel.Kind, clock: String, floor: Double?) throws {
+
         let model = try PlainLinearModel(kind)
         let samplers = try model.samplers(workers: 3, batchSize: 2)
         var (x, adam) = (model.zeros, PlainAdam(model.zeros))
@@ -34,10 +43,11 @@ import Testing
                 mean = mean.plus(1.0 / 3, signs(of: own, &errors[n]))
             }
             adam.m = signs(of: mean, &errors[3])
-            let least = 0.1 * adam.roots.reduce(0, +) / Double(x.count)
+            let least = (floor ?? 0.1) * adam.roots.reduce(0, +) / Double(x.count)
             x = x.plus(-0.1, zip(adam.m, adam.roots).map { $0 / (max($1, least) + 0.001) })
         }
-        let result = try model.run("one-bit-adam:warm-up=0.5,epsilon=0.001", workers: 3, batchSize: 2, clock: clock) {
+        let algorithm = "one-bit-adam:warm-up=0.5,epsilon=0.001" + (floor.map { ",floor=\($0)" } ?? "")
+        let result = try model.run(algorithm, workers: 3, batchSize: 2, clock: clock) {
             $0.exchange.collective = "parameter-server"
         }
         #expect(x.distance(to: result.parameters) < 1e-4)

@@ -26,6 +26,7 @@ package struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
         ],
         options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(rule: "x -= gamma g(x_read), under a lock")
+        .with(safeguards: Safeguard.implicitPenalty)
 
     /// The factor on the step size that depends on tau.
     let delayed: DelayedStep

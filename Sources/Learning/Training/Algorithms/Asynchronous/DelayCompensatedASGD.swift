@@ -27,7 +27,9 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
             DelayedStep.setting,
         ], options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(
-        rule: "g = g(x_read); x -= gamma (g + min(lambda g g, 1 / (gamma (1 + tau))) (x - x_read)), element by element")
+        rule: "g = g(x_read); x -= gamma (g + min(lambda g g, 1 / (gamma (1 + tau))) (x - x_read)), element by element"
+    )
+    .with(safeguards: "With `adaptive=yes`, 1e-7 is added to the mean square of g.")
 
     // The first case is the default.
     private enum Adaptive: String, CaseIterable { case no, yes }

@@ -18,6 +18,7 @@ package struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
             DelayedStep.setting,
         ], options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(rule: "x -= gamma g(x_read), but only if tau < `bound`")
+        .with(safeguards: Safeguard.implicitPenalty)
 
     private let bound: UInt64
     let delayed: DelayedStep

@@ -16,6 +16,7 @@ package struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
         settings: [SettingFacts("bound", default: "4", "s, a worker's maximum lead in updates"), DelayedStep.setting],
         options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(rule: "x -= gamma g(x_read); a worker waits if it is more than `bound` updates ahead")
+        .with(safeguards: Safeguard.implicitPenalty)
 
     private let bound: UInt64
     let delayed: DelayedStep

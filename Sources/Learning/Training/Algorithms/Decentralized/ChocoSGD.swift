@@ -21,6 +21,7 @@ package struct ChocoSGD: StatefulAlgorithm {
         options: Set<AlgorithmOption>.steps.union([.codec, .clock]), evaluates: .mean,
         underFaults: "whose copies of neighbours' models would stay wrong after a lost message"
     ).with(rule: "x_n -= gamma g_n(x_n); c_n += Q(x_n - c_n); x_n += eta sum_j W_nj (c_j - c_n)")
+        .with(safeguards: Safeguard.shrunkVectors)
 
     private let compressed: CompressedNeighbours
     private let consensusStep: ConsensusStep

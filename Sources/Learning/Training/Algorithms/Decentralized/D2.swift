@@ -23,6 +23,7 @@ package struct D2: StatefulAlgorithm {
         options: Set<AlgorithmOption>.steps.union([.clock]), evaluates: .mean,
         underFaults: "whose correction needs every message to arrive"
     ).with(rule: "X_(t+1) = (2 X_t - X_(t-1) - gamma (G_t - G_(t-1))) W")
+        .with(safeguards: "If the standard weights have an eigenvalue of -1/3 or below, W becomes (W + I) / 2.")
 
     private let plan: RunPlan
     private let graph: GraphSettings

@@ -20,6 +20,10 @@ package struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
         options: Set<AlgorithmOption>.steps.union([.codec, .allowBias, .clock]), evaluates: .mean,
         underFaults: "whose copies of neighbours' models would stay wrong after a lost message"
     ).with(rule: "x_n += Q(sum_j W_nj x_j - gamma g_n(x_n) - x_n)")
+        .with(
+            safeguards:
+                "If the codec's error is about as large as the vector, a worker moves only a part of the way to its neighbours."
+        )
 
     private let compressed: CompressedNeighbours
     /// The fraction of the way to its neighbours that a worker moves when it mixes: see `Distortion.shrink`.

@@ -21,6 +21,7 @@ package struct DeepSqueeze: StatefulAlgorithm {
         settings: GraphSettings.facts + [ConsensusStep.setting],
         options: Set<AlgorithmOption>.steps.union([.codec, .clock]), evaluates: .mean
     ).with(rule: "Y = X_t - gamma G_t; V = Y + E; E = V - Q(V); X_(t+1) = Y + eta Q(V) (W - I)")
+        .with(safeguards: Safeguard.shrunkVectors)
 
     private let compressed: CompressedNeighbours
     private let consensusStep: ConsensusStep

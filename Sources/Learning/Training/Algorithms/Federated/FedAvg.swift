@@ -15,6 +15,7 @@ package struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
         section: "McMahan et al. 2017",
         settings: Rounds.settings(takesProx: true)
     ).with(rule: "drawn clients: y_n = local steps from x; x += eta (mean of y_n - x, by rows)")
+        .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     /// Rounds of vectors, or the faster rounds of lists for a large sparse model.
     private enum Form {

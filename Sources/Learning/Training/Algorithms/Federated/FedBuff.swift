@@ -20,6 +20,7 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
             + Federation.settings.map { $0.key == outerStepSetting.key ? outerStepSetting : $0 },
         isAsynchronous: true
     ).with(rule: "x += eta (mean of the next K changes y_n - x_read, each / sqrt(1 + tau))")
+        .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     /// Replaces the usual description of this setting, because the default differs here.
     private static let outerStepSetting = SettingFacts(
@@ -101,7 +102,7 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
             let readVersion = try downloadedVersion.take() ?? server.pull(into: y)
             worker.beginRound(readVersion)
             try federation.local.train(y, of: worker, seat: seat, stepSize: worker.stepSize(ofUpdate: readVersion))
-            if worker.schedule.stop.isRequested { continue }
+            if worker.run.mustEnd(.max) { continue }
             let bytes = try federation.uplink.encode(
                 y, residual: state.residual, seat: seat, round: state.uploads, over: communicator)
             // The server's step that uses this change, and the change's index among the K of that step.

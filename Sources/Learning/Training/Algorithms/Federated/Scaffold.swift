@@ -19,6 +19,7 @@ package struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomatic
         section: "Karimireddy et al. 2020",
         settings: Rounds.settings()
     ).with(rule: "fedavg along g_n - c_n + c; c_n = mean of the round's g_n; c = mean of all c_n")
+        .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     private let rounds: Rounds
     /// For each client that takes part in a round: the sum of its gradients in that round.

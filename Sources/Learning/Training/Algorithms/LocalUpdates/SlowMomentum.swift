@@ -21,7 +21,9 @@ package struct SlowMomentum: StatefulAlgorithm {
         ] + OuterStep.settings,
         options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean
     ).averagingModels().with(
-        rule: "after H local steps from x: u = beta u + (x - mean of x_n) / gamma; x -= alpha gamma u")
+        rule: "after H local steps from x: u = beta u + (x - mean of x_n) / gamma; x -= alpha gamma u"
+    )
+    .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     private let average: PeriodicAverage
     private let outer: SharedOuterAverage.Maker

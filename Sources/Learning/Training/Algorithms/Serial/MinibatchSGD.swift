@@ -20,6 +20,7 @@ package struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
         automaticStep: .forRows, order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x), with g the mean over B rows")
+        .with(safeguards: "If the last minibatch of an epoch has fewer rows, its step is shorter in proportion.")
 
     private let plan: RunPlan
 

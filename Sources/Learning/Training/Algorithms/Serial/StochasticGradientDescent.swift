@@ -11,6 +11,7 @@ package struct StochasticGradientDescent: InPlaceAlgorithm {
         theorem: .stochasticGradient, options: .inPlaceRule, isSerial: true,
         automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x), one row per step")
+        .with(safeguards: Safeguard.implicitPenalty)
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts)

@@ -14,7 +14,9 @@ public struct Adam: StatefulAlgorithm, AdjustsAutomaticStep {
         settings: AdamMoments.Settings.facts,
         options: Set<AlgorithmOption>.steps.subtracting([.momentum, .nesterov]).union([.collective, .clock])
     ).averaging(.gradients).with(
-        rule: "x -= gamma m / (sqrt(v) + epsilon), where m and v are moving averages of g(x) and of its square")
+        rule: "x -= gamma m / (sqrt(v) + epsilon), where m and v are bias-corrected moving averages of g(x) and g(x)^2"
+    )
+    .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     private let settings: AdamMoments.Settings
     private let reducer: any Reducer

@@ -16,6 +16,7 @@ package struct CSGD: StatefulAlgorithm, StepsSparsely {
         section: "3.1.2, eq. 3.2, 3.3", theorem: .compression,
         options: Set<AlgorithmOption>.steps.union([.collective, .codec, .errorFeedback, .allowBias, .clock])
     ).with(rule: "x -= gamma Q((1/N) sum_n Q(g_n(x))) through servers; a ring compresses at every hop")
+        .with(safeguards: "With error feedback, the safeguard of `ec-sgd` applies.")
 
     private let reducer: CompressedMean
     let listedRows: (any ListsGradients)?

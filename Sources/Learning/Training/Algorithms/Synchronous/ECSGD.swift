@@ -15,6 +15,7 @@ package struct ECSGD: StatefulAlgorithm, StepsSparsely {
         section: "3.3, eq. 3.8 to 3.12; Tang et al. 2019b", theorem: .errorCompensation,
         options: Set<AlgorithmOption>.steps.union([.collective, .codec, .clock])
     ).with(rule: "as csgd, but each sender of v sends Q(v + e), and keeps the error e = v + e - Q(v + e)")
+        .with(safeguards: Safeguard.shrunkVectors)
 
     private let reducer: CompressedMean
     let listedRows: (any ListsGradients)?

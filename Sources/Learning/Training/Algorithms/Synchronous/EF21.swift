@@ -21,6 +21,7 @@ package struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
                 "beta", default: "0.9", "how much of a worker's mean gradient a step keeps; 0 for the original method")
         ], options: Set<AlgorithmOption>.steps.union([.codec, .clock])
     ).with(rule: "m_n = beta m_n + (1 - beta) g_n(x); e_n += Q(m_n - e_n); x -= gamma (1/N) sum_n e_n")
+        .with(safeguards: Safeguard.shrunkVectors)
 
     /// The automatic step size is reduced, because a large coordinate of an estimate is applied in every step until the
     /// codec sends that coordinate again.

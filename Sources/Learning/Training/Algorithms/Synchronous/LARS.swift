@@ -22,7 +22,11 @@ package struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
                 "rows", default: "256", "linear scaling: the step size is multiplied by N B / rows; `all` turns it off"),
         ], options: Set<AlgorithmOption>.steps.subtracting([.nesterov]).union([.collective, .clock])
     ).averaging(.gradients).with(
-        rule: "for each layer: v = mu v + gamma (N B / rows) trust max(|x|, 1) g(x) / |g(x)|; x -= v")
+        rule: "for each layer: v = mu v + gamma (N B / rows) trust max(|x|, 1) g(x) / |g(x)|; x -= v"
+    )
+    .with(
+        safeguards: "A layer with |g(x)| below 1e-20 adds nothing to v.", Safeguard.feedbackIfBiased,
+        Safeguard.shrunkVectors)
 
     /// The share of its norm by which a layer moves at step size 1, after linear scaling.
     private let trust: Double

@@ -15,15 +15,27 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
     package static let facts = AlgorithmFacts(
         name: "one-bit-adam", summary: "adam that sends signs of the momentum after a warm-up",
         section: "6.1; Tang et al. 2021",
-        settings: [SettingFacts("warm-up", default: "0.2", "the share of all steps that are uncompressed Adam")]
-            + AdamMoments.Settings.facts,
+        settings: [
+            SettingFacts("warm-up", default: "0.2", "the share of all steps that are uncompressed Adam"),
+            SettingFacts(
+                "floor", default: "0.1", "the lower limit of r as a share of its mean; 0 for the paper's rule"),
+        ] + AdamMoments.Settings.facts,
         options: Set<AlgorithmOption>.steps.subtracting([.momentum, .nesterov]).union([.collective, .codec, .clock])
-    ).with(rule: "after the warm-up: m = Q((1/N) sum_n Q(beta1 m + (1 - beta1) g_n(x))); x -= gamma m / sqrt(frozen v)")
+    ).with(
+        rule: """
+            after the warm-up: r = sqrt(v) is frozen; m = Q((1/N) sum_n Q(beta1 m + (1 - beta1) g_n(x))), with error \
+            feedback; x -= gamma m / (max(r, floor mean(r)) + epsilon)
+            """
+    ).with(
+        safeguards: """
+            The floor slows the parameters whose gradients were small in the warm-up. Without it, the codec's error \
+            can make them diverge.
+            """, Safeguard.shrunkVectors)
 
     /// A lower limit for the frozen values of sqrt(v), as a share of their mean. Sign compression gives momentum even
     /// to parameters that had no gradient during the warm-up. Without the limit, that momentum would be divided by
     /// epsilon alone, and these parameters would diverge.
-    private static let minDivisorShare = 0.1
+    private let floorShare: Double
 
     private let warmUpShare: Double
     private let settings: AdamMoments.Settings
@@ -32,6 +44,7 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         warmUpShare = try settings.positiveNumber("warm-up", upTo: 1) ?? 0.2
+        floorShare = try settings.share("floor").map(Double.init) ?? 0.1
         self.settings = try AdamMoments.Settings(&settings)
         compressed = try run.compressedMean(
             run.codec(default: "sign"), by: [.multiServer, .parameterServer], hasFeedback: true)
@@ -44,7 +57,7 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
 
     package var exchange: ExchangeShape {
         var shape = compressed.exchange
-        shape.note = "the compression ratio, and any predicted time, exclude the warm-up"
+        shape.note = "a predicted time excludes the warm-up"
         return shape
     }
 
@@ -102,7 +115,7 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
             v[j] = (v[j] / biasCorrection).squareRoot()
             sum += Double(v[j])
         }
-        let least = Float(Self.minDivisorShare * sum / Double(v.count))
+        let least = Float(floorShare * sum / Double(v.count))
         for j in 0..<v.count { v[j] = max(v[j], least) + settings.epsilon }
     }
 

@@ -22,6 +22,7 @@ package struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
         // gradient is.
         stepSize: StepSize(0.003, power: .inverse, growth: 0.01)
     ).averaging(.gradients).with(rule: "m = beta m + (1 - beta) (1/N) sum_n g_n(x); x -= gamma sign(m)")
+        .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     private let beta: Float
     private let reducer: any Reducer

@@ -67,9 +67,12 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
         try exchange.attack?.check(workers: run.workers)
         let byzantineCount = exchange.attack?.liars ?? 0
         let byzantinePerRound = (byzantineCount * clients + run.workers - 1) / run.workers
+        // If clients never wait, a fast one can send all vectors of a round.
+        let mayRepeatClients = run.options.algorithm.facts.evaluates.countsUpdates
+        let mostPerRound = mayRepeatClients && byzantineCount > 0 ? clients : min(byzantineCount, clients)
         let aggregation = exchange.aggregate ?? .mean
         do {
-            let made = try aggregation.make(workers: clients, liars: byzantinePerRound)
+            let made = try aggregation.make(workers: clients, liars: byzantinePerRound, mostLiars: mostPerRound)
             rule = aggregation == .mean ? nil : made
         } catch {
             throw InputError(at: error.place, found: error.found + " in a round", expected: error.expected)

@@ -115,8 +115,8 @@ final class ListRounds: @unchecked Sendable {
                 unsafe model.nextStep.append(change.entries)
                 federation.count(rows: rowCounts[client])
             }
-            // After a stop request, the clients have cut their training short, so discard this round.
-            if server.schedule.stop.isRequested { return }
+            // At the end of the run, clients may have cut their training short, so discard this round.
+            if server.run.isAskedToEnd { return }
             communicator.unpriced { model.move(to: scale, folding: seats.contains { $0.foldedScale != 1 }) }
             server.pauses.scale = Float(model.scale)
             federation.countStep()
@@ -137,9 +137,9 @@ final class ListRounds: @unchecked Sendable {
                 let result = seats[invitation.seat]
                 // Every copy has a seat, so it is used in every round, and is never more than one step behind.
                 let copy = copies[invitation.seat % copies.count]
-                try local.compute(on: client) {
+                try local.compute(on: client) { steps in
                     copy.train(from: model, into: result) { y, descent in
-                        local.makeSteps(on: y, of: client, by: descent, stepSize: invitation.stepSize)
+                        local.makeSteps(steps, on: y, of: client, by: descent, stepSize: invitation.stepSize)
                     }
                 }
                 try federation.uplink.send(result.changes, to: client.server, over: communicator)

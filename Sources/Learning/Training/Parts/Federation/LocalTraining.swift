@@ -114,21 +114,21 @@ struct LocalTraining: Sendable {
     /// gradient before its step.
     ///
     /// A modelled clock charges each minibatch in proportion to its rows. If a gradient is not finite, the change is 0,
-    /// and the run ends as diverged. After a stop request the change is incomplete, and must not be used.
+    /// and the run ends as diverged. After a stop request or at the time limit, the change is incomplete, and must
+    /// not be used.
     func train(
         _ y: Vector, of client: RankWorker, seat: Int, stepSize: Float, correct: (_ gradient: Vector) -> Void = { _ in }
     ) throws {
         let workspace = workspaces[seat % workspaces.count]
         let rows = client.rowCount
         let g = workspace.gradient
-        let stepCount = steps(of: rows)
-        let stop = client.schedule.stop
         let isByzantine = client.rank >= firstByzantineRank
         let source = isByzantine ? (workspace.poisoned ?? workspace.honest) : workspace.honest
-        try compute(on: client) {
+        try compute(on: client) { stepCount in
             workspace.start.copy(from: y)
             workspace.optimizer.reset()
-            for step in 0..<stepCount where !stop.isRequested {
+            for step in 0..<stepCount {
+                if client.run.mustEnd(.max) { break }
                 guard client.minibatches.nextGradient(rows: batchSize(ofStep: step, rows), by: source, at: y, into: g)
                 else {
                     y.fill(with: 0)
@@ -145,20 +145,31 @@ struct LocalTraining: Sendable {
 
     /// Runs `body` as the client's training of one round, for which a modelled clock charges. If `body` returns false,
     /// a gradient was not finite, and the run ends as diverged.
-    func compute(on client: RankWorker, _ body: () -> Bool) throws {
+    ///
+    /// `body` gets the number of steps to make. If the run must end, the server is asked to discard the round.
+    func compute(on client: RankWorker, _ body: (_ steps: Int) -> Bool) throws {
         let rows = client.rowCount
         let fullSize = Double(plan.options.batchSize)
-        try client.compute(
-            steps: steps(of: rows), share: { Double(batchSize(ofStep: $0, rows)) / fullSize }, body: body)
+        var isCutShort = false
+        try client.compute(steps: steps(of: rows), share: { Double(batchSize(ofStep: $0, rows)) / fullSize }) { count in
+            isCutShort = count < steps(of: rows)
+            return body(count)
+        }
+        guard isCutShort || client.run.mustEnd(.max) else { return }
+        // A rank that is behind the wall clock catches up, so its last step can end just before the deadline.
+        client.run.noteTime(isCutShort ? client.run.deadline.map { max($0.nextUp, client.run.communicator.now) } : nil)
+        client.run.endSoon(after: client.ended)
     }
 
     /// Trains the model in `y` by sparse steps. Call it within `compute`. Stops and returns false if a gradient is not
     /// finite.
-    func makeSteps(on y: Vector, of client: RankWorker, by descent: SparseDescent, stepSize: Float) -> Bool {
+    func makeSteps(_ count: Int, on y: Vector, of client: RankWorker, by descent: SparseDescent, stepSize: Float)
+        -> Bool
+    {
         let rows = client.rowCount
         let sampler = client.sampler
-        let stop = client.schedule.stop
-        for step in 0..<steps(of: rows) where !stop.isRequested {
+        for step in 0..<count {
+            if client.run.mustEnd(.max) { break }
             sampler.advance(rows: batchSize(ofStep: step, rows))
             guard descent.computeGradient(ofChosenRows: sampler, weight: 1, at: y) else { return false }
             descent.descend(y, stepSize, share: 1)

@@ -97,8 +97,8 @@ public final class Rounds: @unchecked Sendable {
                     try uplink.receive(seat[1 + part], from: client, over: communicator) { take(client, $0) }
                 }
             }
-            // After a stop request, the clients have cut their training short, so discard this round.
-            if server.schedule.stop.isRequested { return }
+            // At the end of the run, clients may have cut their training short, so discard this round.
+            if server.run.isAskedToEnd { return }
             communicator.unpriced {
                 federation.step(server.x, round: step.t, by: server)
                 finish(step.t)

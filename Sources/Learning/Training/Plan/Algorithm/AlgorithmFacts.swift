@@ -41,6 +41,8 @@ public struct AlgorithmFacts: Sendable {
     public let underFaults: String
     /// The update rule in one line, which `relaxed algorithms NAME` prints.
     public private(set) var rule: String?
+    /// Sentences on where the code departs from `rule` to stay stable. They are printed below it.
+    package private(set) var safeguards: [String] = []
 
     /// Whether every process needs all rows, because workers weight their rows by the size of the whole problem.
     private(set) var needsAllRows = false
@@ -113,6 +115,13 @@ public struct AlgorithmFacts: Sendable {
     public func with(rule: String) -> Self {
         var facts = self
         facts.rule = rule
+        return facts
+    }
+
+    /// The same facts with these `safeguards`.
+    func with(safeguards: String...) -> Self {
+        var facts = self
+        facts.safeguards = safeguards
         return facts
     }
 

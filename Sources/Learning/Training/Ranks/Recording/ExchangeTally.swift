@@ -40,7 +40,11 @@ struct ExchangeTally {
         let uncompressedBytes = coded.reduce(0) { $0 + $1.uncompressedBytes }
         let encodedBytes = coded.reduce(0) { $0 + $1.encodedBytes }
         if encodedBytes > 0 {
-            exchange.compressionRatio = Double(uncompressedBytes) / Double(encodedBytes)
+            // Messages that bypass the codec, such as downloads of the model, have the ratio 1.
+            let codedBytes = Double(coded.reduce(0) { $0 + $1.sentBytes })
+            let codedShare = traffic.bytes > 0 ? min(1, codedBytes / Double(traffic.bytes)) : 1
+            let ratioOfCodec = Double(uncompressedBytes) / Double(encodedBytes)
+            exchange.compressionRatio = codedShare * ratioOfCodec + (1 - codedShare)
             let slowestCodecSeconds = coded.filter { $0.codedFloats > 0 }.map(\.codecSeconds).max()
             exchange.codecSecondsPerIteration = slowestCodecSeconds.map { $0 / iterations }
         }

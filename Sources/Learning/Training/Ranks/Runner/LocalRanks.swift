@@ -19,6 +19,7 @@ final class LocalRanks: RankGroup {
     let partitions: RowPartitions?
     let evaluators: WorkerTeam
     let stop: StopRequest
+    let timeLimit = TimeLimit()
     /// Where the ranks run; nil if that is not known.
     let placement: Placement?
     /// The threads of the ranks; nil if one thread runs all of them.
@@ -88,7 +89,8 @@ final class LocalRanks: RankGroup {
             try plan.checkWait(computeSeconds: compute.seconds)
         }
         let schedule = RankSchedule(
-            plan, segments: segments, computeSeconds: compute.seconds, stop: stop, workerRows: workerRows)
+            plan, segments: segments, computeSeconds: compute.seconds, stop: stop, workerRows: workerRows,
+            timeLimit: timeLimit)
         try prepare(schedule)
         // If two ranks want a network port at the same time, the lower rank must win. Any computation puts the ranks in
         // that order. Without one, they have to begin in it.

@@ -66,6 +66,7 @@ struct CodingTotals {
     let hasFeedback: Bool
     let uncompressedBytes: Int
     let encodedBytes: Int
+    let sentBytes: Int
     let codecSeconds: Double
     let codedFloats: Int
     let sentNothing: Bool
@@ -77,6 +78,7 @@ struct CodingTotals {
         hasFeedback = coded.hasFeedback
         uncompressedBytes = all.reduce(0) { $0 + $1.uncompressedBytes }
         encodedBytes = all.reduce(0) { $0 + $1.encodedBytes }
+        sentBytes = all.reduce(0) { $0 + $1.sentBytes }
         codecSeconds = all.reduce(0) { $0 + $1.codecSeconds }
         codedFloats = all.reduce(0) { $0 + $1.codedFloats }
         sentNothing = coded.sentNothing

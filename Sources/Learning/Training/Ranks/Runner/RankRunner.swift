@@ -88,7 +88,7 @@ final class RankRunner: Runner {
                 if plan.clock.hasThreads {
                     state.seconds = secondsBefore + Double(monotonicNanoseconds() - startNanoseconds) / 1e9
                 }
-                if schedule.stop.isRequested { cutWaitsShort() }
+                if schedule.stop.isRequested || isPastWallDeadline(schedule) { cutWaitsShort() }
                 progress(state.progress)
             }
             try group.collect()
@@ -116,6 +116,14 @@ final class RankRunner: Runner {
         own = modelSource.ownModels(in: group, atEndOf: pauseReason == .paused ? segment : nil)
         if pauseReason == .overflowed || group.local.workers.contains(where: \.sawNonFinite) { return .notFinite }
         return pauseReason == .ended ? .over : .goesOn
+    }
+
+    /// Other processes do not measure suspensions, and all ranks must have the same deadline.
+    var timeLimit: TimeLimit? { plan.processes == nil ? group.local.timeLimit : nil }
+
+    private func isPastWallDeadline(_ schedule: RankSchedule) -> Bool {
+        guard let deadline = schedule.deadline, let now = group.local.fabric.wallSeconds else { return false }
+        return now >= deadline
     }
 
     /// Ends all modelled delays, so that the ranks reach their next step at once and agree to stop. Work in flight is

@@ -8,12 +8,14 @@ extension RankWorker {
     var rowCount: Int { sampler.partition.rowCount }
 
     /// Runs `body`, and charges it to the clock as `steps` computations. Computation k takes `share(k)` times as long
-    /// as a minibatch.
+    /// as a minibatch. `body` gets the number of steps to make, which is smaller if a modelled clock reaches the time
+    /// limit.
     ///
     /// If `body` returns false, a result was not finite, and the run ends as diverged.
-    func compute(steps: Int, share: (Int) -> Double, body: () -> Bool) throws {
+    func compute(steps: Int, share: (Int) -> Double, body: (_ steps: Int) -> Bool) throws {
         let seconds = schedule.computeSeconds ?? 0
-        let isFinite = try run.communicator.compute(steps: steps, seconds: { seconds * share($0) }, body)
+        let isFinite = try run.communicator.compute(
+            steps: steps, until: run.deadline, seconds: { seconds * share($0) }, body)
         note(finite: isFinite, minibatches: (0..<steps).reduce(0) { $0 + share($1) })
     }
 

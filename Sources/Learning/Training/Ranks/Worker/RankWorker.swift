@@ -208,7 +208,7 @@ public final class RankWorker: @unchecked Sendable {
             run.endSoon(after: ended)
             if begun >= run.endsBefore { return nil }
         }
-        // The horizon moves on, unless a signal has frozen it.
+        // The horizon moves on, unless a signal or the time limit has frozen it.
         if begun >= horizon {
             horizon = run.horizon(at: begun)
             if begun >= horizon { return nil }

@@ -15,7 +15,8 @@ internal import Synchronization
     private let stop: Unmanaged<StopRequest>
     /// When the rank's program began.
     private(set) var beginSeconds: Double
-    private var deadline: Double?
+    /// When the time limit ends the run, on this rank's clock.
+    private(set) var deadline: Double?
     /// Whether only the server can end the run, and this rank can only ask it to.
     private let asksServer: Bool
     let countsUpdates: Bool
@@ -30,6 +31,7 @@ internal import Synchronization
         asksServer = schedule.serverEnds && !isServer
         countsUpdates = schedule.countsUpdates
         countsOwnSteps = schedule.countsOwnSteps
+        if let deadline { schedule.note(deadline: deadline) }
     }
 
     /// Counts the training time from `seconds`, instead of from the start of the rank's program.
@@ -71,17 +73,25 @@ internal import Synchronization
     /// Whether this rank has a reason to end the run: the time limit, or a stop request of the user or of a worker.
     /// `end` is the latest `endsBefore`, or `.max` to ignore the workers' requests.
     func mustEnd(_ end: UInt64) -> Bool {
-        if let deadline, communicator.now >= deadline { return true }
+        if let deadline, isPast(deadline) { return true }
         return unsafe stop._withUnsafeGuaranteedRef { $0.isRequested } || end == Self.stopRequest
     }
+
+    private func isPast(_ deadline: Double) -> Bool {
+        let now = communicator.now
+        return now >= deadline && withSchedule { $0.timeLimit.isReached(overdueBy: now - deadline) }
+    }
+
+    /// Whether the user or a worker has asked this server to end the run.
+    var isAskedToEnd: Bool { schedule.stop.isRequested || endsBefore == Self.stopRequest }
 
     /// The `StepHorizon` for a rank at `step`. Unlimited if messages spread a stop request quickly enough.
     @inline(never) func horizon(at step: UInt64) -> UInt64 {
         // Ranks in other processes would not see the horizon.
-        guard let latency = schedule.stopLatency, latency > 4 * StepHorizon.stride, !schedule.serverEnds,
+        guard StepHorizon.isNeeded(by: schedule.stopLatency), !schedule.serverEnds,
             !communicator.spansProcesses
         else { return .max }
-        return schedule.horizon.extend(beyond: step, isStopping: schedule.stop.isRequested)
+        return schedule.horizon.extend(beyond: step, isStopping: mustEnd(.max))
     }
 
     /// Ends the run at the earliest step on which all ranks can agree. This rank has made `steps` steps. It does not

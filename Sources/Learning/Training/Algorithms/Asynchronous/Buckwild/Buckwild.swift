@@ -17,7 +17,10 @@ package struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {
             ),
         ], options: [.stalenessEvery], isRacing: true, automaticStep: .forRows, batchSize: 1, order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
-    ).with(rule: "x -= Q(gamma g(x_read)), where Q rounds without bias")
+    ).with(rule: "x -= Q(gamma g(x_read)), where Q rounds at random, or carries its error to the next update")
+        .with(
+            safeguards: Safeguard.implicitPenalty,
+            "A parameter stops at the end of its range, until the run widens the range.")
 
     let bits: Int
     let rounding: LowPrecisionRounding

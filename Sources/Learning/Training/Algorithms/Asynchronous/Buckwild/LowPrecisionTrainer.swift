@@ -71,7 +71,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
             if !isFinite || segment.isOver { return }
             let part = Segment(
                 index: segment.index * count + index, count: segment.count * count, stepSize: segment.stepSize,
-                deadline: segment.deadline, stop: segment.stop)
+                deadline: segment.deadline, timeLimit: segment.timeLimit, stop: segment.stop)
             let result = try super.train(part, whileWaiting: whileWaiting)
             seconds += result.seconds
             isFinite = result.isFinite

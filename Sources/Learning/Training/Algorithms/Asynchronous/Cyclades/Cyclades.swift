@@ -20,6 +20,7 @@ package struct Cyclades: SharedAlgorithm {
         order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x), one row per step; concurrent rows share no feature")
+        .with(safeguards: Safeguard.implicitPenalty)
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts, isLinear: true)
@@ -94,6 +95,8 @@ private final class CycladesTrainer: SharedTrainer {
         }
         if first == 0 { updatesBefore = updates }
         let epochStart = updatesBefore
+        let setUpSeconds = epochStart == 0 && first == 0 ? searchSeconds : 0
+        let segment = segment.counting(setUpSeconds, since: monotonicNanoseconds())
         let rendezvous = Rendezvous(workers: schedule.workers, from: first, end: end)
         self.rendezvous = rendezvous
         let seconds = run.team.run(
@@ -101,8 +104,7 @@ private final class CycladesTrainer: SharedTrainer {
                 guard rank < schedule.workers else { return }
                 unsafe Self.run(rank, of: schedule, from: first, rendezvous, segment, epochStart, steps[rank])
             }, whileWaiting: whileWaiting, every: 0.1)
-        let isFirstOfRun = epochStart == 0 && first == 0
-        return (seconds + (isFirstOfRun ? searchSeconds : 0), !segment.halt.isRequested)
+        return (seconds + setUpSeconds, !segment.halt.isRequested)
     }
 
     /// Processes a worker's rows in the batches from `first` on, until `rendezvous` ends the segment. `epochStart`

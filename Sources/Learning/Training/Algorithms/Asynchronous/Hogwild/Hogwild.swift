@@ -83,6 +83,9 @@ package struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
         order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x_read), coordinate by coordinate")
+        .with(
+            safeguards: Safeguard.implicitPenalty,
+            "In a layout with copies, a merge scales the changes down, so that all workers together do not overshoot.")
 
     let layout: HogwildLayout
     /// The number of rows that a worker trains on between two merges of its copy of the model. Nil to let the layout

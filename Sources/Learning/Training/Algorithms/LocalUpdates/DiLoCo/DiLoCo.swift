@@ -19,7 +19,9 @@ package struct DiLoCo: StatefulAlgorithm {
         ] + OuterStep.settings + Fragments.settings,
         options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean
     ).averagingModels().with(
-        rule: "after H local steps from x: D = x - mean of x_n; v = mu v + D; x -= eta (D + mu v)")
+        rule: "after H local steps from x: D = x - mean of x_n; v = mu v + D; x -= eta (D + mu v)"
+    )
+    .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     private let average: PeriodicAverage
     private let outer: OuterStep

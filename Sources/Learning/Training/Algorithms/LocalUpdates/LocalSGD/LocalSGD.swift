@@ -27,6 +27,7 @@ package struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
         options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut, .faults]), evaluates: .mean,
         underFaults: "a server averages the models that arrive, and a worker that misses the mean keeps its own model"
     ).averagingModels().with(rule: "x_n -= gamma g_n(x_n); every H steps: x_n = mean of all x_n")
+        .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     /// Averages the models. If the period is adaptive, this holds the initial period, which is the longest.
     private let average: PeriodicAverage

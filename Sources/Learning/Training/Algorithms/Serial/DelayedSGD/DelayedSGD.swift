@@ -35,6 +35,7 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
         isSerial: true,
         automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x_(t+1) = x_t - gamma g(x_(t - tau_t))")
+        .with(safeguards: "tau_t is at most t.", Safeguard.implicitPenalty)
 
     private let law: DelayLaw
     /// How the size of a step depends on its delay.

@@ -17,6 +17,7 @@ package struct SAGA: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
         name: "saga", summary: "SGD corrected by a table of each row's latest gradient",
         section: "6.6; Defazio et al. 2014", options: VarianceReduction.options, batchSize: 1
     ).averaging(.terms).with(rule: "x -= gamma (g_i(x) - t_i + mean of all t); t_i = g_i(x), for the row i")
+        .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     private let common: VarianceReduction
     private let rows: LinearRows

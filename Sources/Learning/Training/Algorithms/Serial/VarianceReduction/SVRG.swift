@@ -15,7 +15,9 @@ package struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
         name: "svrg", summary: "SGD corrected by the full gradient at a snapshot",
         section: "6.6; Johnson and Zhang 2013", options: VarianceReduction.options, batchSize: 1
     ).needingAllRows().averaging(.terms).with(
-        rule: "x -= gamma (g(x) - g(s) + f'(s)), with s = x at the start of the epoch")
+        rule: "x -= gamma (g(x) - g(s) + f'(s)), with s = x at the start of the epoch"
+    )
+    .with(safeguards: Safeguard.feedbackIfBiased, Safeguard.shrunkVectors)
 
     /// A modelled clock charges the time of this many minibatch gradients per step. The step computes two, and the
     /// third stands for its share of the pass that computes the full gradient f'(s).
