@@ -98,7 +98,7 @@ struct DenseTrainingDataTests {
 
     @Test func `whole numbers that repeat are classes unless a squared loss is asked for`() throws {
         try workspace.write("data.csv", "1,0\n2,1\n4,0\n5,1\n")
-        #expect(try read("data.csv", "--label 2").network.loss == .softmax)
+        #expect(try read("data.csv", "--label 2").network.loss == .logistic)
         let squared = try read("data.csv", "--label 2", objective: .squared)
         #expect(
             squared.network.loss == .squared && squared.network.outputs == 1 && labels(squared.train) == [-1, 1, -1, 1])
@@ -114,7 +114,7 @@ struct DenseTrainingDataTests {
         let data = try read("train-images-idx3-ubyte", "--test-label @test-labels", test: "pictures")
         #expect(data.classNames == ["3", "7"] && labels(data.train) == [0, 1, 1, 0] && labels(data.test) == [1])
         #expect(values(data.train)[0] == [0, 1] && values(data.test) == [[0.5, 0]])
-        #expect(data.model(parameters: .init(repeating: 0, count: 6)).columns == nil)
+        #expect(data.model(parameters: .init(repeating: 0, count: 3)).columns == nil)
 
         #expect(
             refusal("train-images-idx3-ubyte", test: "pictures")

@@ -151,7 +151,8 @@ struct LocalTraining: Sendable {
         let rows = client.rowCount
         let fullSize = Double(plan.options.batchSize)
         var isCutShort = false
-        try client.compute(steps: steps(of: rows), share: { Double(batchSize(ofStep: $0, rows)) / fullSize }) { count in
+        func share(ofStep step: Int) -> Double { Double(batchSize(ofStep: step, rows)) / fullSize }
+        try client.compute(steps: steps(of: rows), share: share) { count in
             isCutShort = count < steps(of: rows)
             return body(count)
         }
