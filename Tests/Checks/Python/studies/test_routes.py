@@ -75,7 +75,7 @@ def trained(route, y, folder, **options):
     return rs.train(given.get(route, file), label=label, **OPTIONS, **options)[0]
 
 
-@pytest.mark.filterwarnings("ignore:.*the model lacks")
+@pytest.mark.filterwarnings("ignore:.*(the model lacks|found the unknown label)")
 @pytest.mark.parametrize(("kind", "route", "labels"), CASES)
 def test_each_route_gives_the_same_predictions(kind, route, labels, tmp_path):
     y, file = LABELS[labels], tmp_path / "rows"
