@@ -101,8 +101,8 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         while try worker.nextStep() != nil {
             let readVersion = try downloadedVersion.take() ?? server.pull(into: y)
             worker.beginRound(readVersion)
-            try federation.local.train(y, of: worker, seat: seat, stepSize: worker.stepSize(ofUpdate: readVersion))
-            if worker.run.mustEnd(.max) { continue }
+            let stepSize = worker.stepSize(ofUpdate: readVersion)
+            guard try federation.local.train(y, of: worker, seat: seat, stepSize: stepSize) else { continue }
             let bytes = try federation.uplink.encode(
                 y, residual: state.residual, seat: seat, round: state.uploads, over: communicator)
             // The server's step that uses this change, and the change's index among the K of that step.

@@ -114,17 +114,17 @@ struct LocalTraining: Sendable {
     /// gradient before its step.
     ///
     /// A modelled clock charges each minibatch in proportion to its rows. If a gradient is not finite, the change is 0,
-    /// and the run ends as diverged. After a stop request or at the time limit, the change is incomplete, and must
-    /// not be used.
-    func train(
+    /// and the run ends as diverged. Returns false after a stop request or at the time limit. The change is then
+    /// incomplete, and must not be used.
+    @discardableResult func train(
         _ y: Vector, of client: RankWorker, seat: Int, stepSize: Float, correct: (_ gradient: Vector) -> Void = { _ in }
-    ) throws {
+    ) throws -> Bool {
         let workspace = workspaces[seat % workspaces.count]
         let rows = client.rowCount
         let g = workspace.gradient
         let isByzantine = client.rank >= firstByzantineRank
         let source = isByzantine ? (workspace.poisoned ?? workspace.honest) : workspace.honest
-        try compute(on: client) { stepCount in
+        return try compute(on: client) { stepCount in
             workspace.start.copy(from: y)
             workspace.optimizer.reset()
             for step in 0..<stepCount {
@@ -146,8 +146,9 @@ struct LocalTraining: Sendable {
     /// Runs `body` as the client's training of one round, for which a modelled clock charges. If `body` returns false,
     /// a gradient was not finite, and the run ends as diverged.
     ///
-    /// `body` gets the number of steps to make. If the run must end, the server is asked to discard the round.
-    func compute(on client: RankWorker, _ body: (_ steps: Int) -> Bool) throws {
+    /// `body` gets the number of steps to make. If the run must end, this method asks the server to discard the round,
+    /// and returns false.
+    @discardableResult func compute(on client: RankWorker, _ body: (_ steps: Int) -> Bool) throws -> Bool {
         let rows = client.rowCount
         let fullSize = Double(plan.options.batchSize)
         var isCutShort = false
@@ -156,10 +157,11 @@ struct LocalTraining: Sendable {
             isCutShort = count < steps(of: rows)
             return body(count)
         }
-        guard isCutShort || client.run.mustEnd(.max) else { return }
+        guard isCutShort || client.run.mustEnd(.max) else { return true }
         // A rank that is behind the wall clock catches up, so its last step can end just before the deadline.
         client.run.noteTime(isCutShort ? client.run.deadline.map { max($0.nextUp, client.run.communicator.now) } : nil)
         client.run.endSoon(after: client.ended)
+        return false
     }
 
     /// Trains the model in `y` by sparse steps. Call it within `compute`. Stops and returns false if a gradient is not
