@@ -122,7 +122,8 @@ extension DenseModel {
         if let columns { set(.columns, try Self.json(columns)) }
         if let labelName { set(.label, labelName) }
         if let trailer { set(.sparseRows, try trailer.text()) }
-        optimizerState?.add(to: &file)
+        // The padding of a network on sparse rows is not saved: see `SparseNetwork`.
+        optimizerState?.rearranged { Array($0.prefix(network.parameterCount)) }.add(to: &file)
         return file
     }
 
@@ -187,9 +188,10 @@ extension DenseModel {
         let isLogistic = file.metadata[Key.objective.rawValue] == OutputLoss.logistic.rawValue
         let hasSparseRows = file.metadata[Key.sparseRows.rawValue] != nil
         // The optimizer's state has the layout of training, which can differ from that of the file.
-        var trainedCount = isLogistic ? network.inputs + 1 : network.parameterCount
-        if hasSparseRows && !network.hidden.isEmpty { trainedCount = try SparseNetwork(network).parameterCount }
-        let state = try OptimizerState.take(from: &others, parameters: trainedCount, name: name)
+        let savedCount = isLogistic ? network.inputs + 1 : network.parameterCount
+        let padding = hasSparseRows && !network.hidden.isEmpty ? try SparseNetwork(network).padding : 0
+        let state = try OptimizerState.take(from: &others, parameters: savedCount, name: name)?
+            .rearranged { $0 + repeatElement(0, count: padding) }
         if let extra = others.tensors.keys.min() {
             throw InputError(
                 at: name, found: "an unknown tensor \(extra.debugDescription)", expected: "only tensors of this format")

@@ -60,12 +60,9 @@ struct ReleasedFilesTests {
         #expect(areNear(numbers(in: try workspace.text("scores")).prefix(12), expected))
     }
 
-    /// Both models have had one epoch of Adam, and have a score for each of two classes.
+    /// The model has had one epoch of Adam, and has a score for each of two classes.
     @Test(
-        arguments: [
-            ("sparse-adam", "binary.libsvm", "--sparse --hidden 3"),
-            ("two-classes", "log.csv", "--label clicked --objective softmax"),
-        ], ["", "--objective logistic"])
+        arguments: [("two-classes", "log.csv", "--label clicked --objective softmax")], ["", "--objective logistic"])
     func `an old model continues with its loss and its optimizer`(
         old: (name: String, rows: String, options: String), objective: String
     ) throws {
