@@ -12,6 +12,8 @@ public struct ProblemCapabilities: Sendable {
     var inPlace: (any InPlaceProblem)?
     /// A linear model with one output on sparse rows, whose steps work coordinate by coordinate.
     var linear: LinearProblem?
+    /// A factorisation of ratings.
+    var ratings: RatingsProblem?
     /// The problem, if the gradient of a row is nonzero only at that row's features.
     var sparseRows: (any SparseRowProblem)?
     /// The problem, if it can write the gradient of a minibatch as a list of nonzeros.
@@ -123,7 +125,7 @@ extension DenseProblem {
 extension RatingsProblem {
     package var capabilities: ProblemCapabilities {
         ProblemCapabilities(
-            inPlace: self, sparseRows: self, listedRows: self, steepestRow: { [self] in steepestRating },
+            inPlace: self, ratings: self, sparseRows: self, listedRows: self, steepestRow: { [self] in steepestRating },
             releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] isOnTrain in train.constantLoss(.squared, on: isOnTrain ? nil : test) })
     }

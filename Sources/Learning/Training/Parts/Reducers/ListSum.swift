@@ -31,7 +31,7 @@ struct ListSum: Reducer {
     var listedRows: (any ListsGradients)? { problem }
     var terms: Int { plain.terms }
     var isExact: Bool { true }
-    private var pricesLists: Bool { (priced as? PlainSum)?.pricesLists == true }
+    private var pricesLists: Bool { priced?.isExact == true && priced?.exchange.sendsLists == true }
 
     func ranks(workers: Int) -> Int { plain.ranks(workers: workers) }
 

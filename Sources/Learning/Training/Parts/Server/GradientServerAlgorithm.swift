@@ -63,7 +63,8 @@ extension GradientServerAlgorithm {
         if worker.isServer { return OutgoingGradients(step: nil) }
         guard let sparseRows else { return OutgoingGradients(step: try DenseServerStep(self, worker)) }
         if let rating = try RatingServerStep(self, worker) { return OutgoingGradients(step: rating) }
-        return OutgoingGradients(step: try SparseServerStep(self, sparseRows, worker))
+        let step = try SparseServerStep(self, sparseRows, worker)
+        return OutgoingGradients(step: step, stepper: step.stepper)
     }
 
     /// The worker's link to the server, for one run.
@@ -88,4 +89,6 @@ extension GradientServerAlgorithm {
 package struct OutgoingGradients {
     /// Nil for a server, which runs no program.
     let step: (any ServerStep)?
+    /// The stepper of a `SparseServerStep`, whose penalty a `RowLink` borrows.
+    var stepper: SparseStepper?
 }

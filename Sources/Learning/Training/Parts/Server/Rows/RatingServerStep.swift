@@ -25,7 +25,7 @@ internal import Platform
     /// Nil unless the run makes such steps.
     init?(_ algorithm: some GradientServerAlgorithm, _ worker: RankWorker) throws(InputError) {
         let options = algorithm.plan.options
-        guard let problem = algorithm.sparseRows as? RatingsProblem, algorithm.plan.readsWhilePushing,
+        guard let problem = algorithm.plan.capabilities.ratings, algorithm.plan.readsWhilePushing,
             algorithm.layout.isSingleWindow, !algorithm.needsRuns, algorithm.optimizer.hasNoOptimizer,
             options.batchSize == 1, options.stepRule.clipNorm == nil, options.attached.gradientProbe == nil,
             !options.keepsComputeTrace

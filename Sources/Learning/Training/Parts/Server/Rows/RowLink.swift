@@ -117,9 +117,9 @@ extension GradientServerAlgorithm where Self: ServerLoop {
     func runLoop(_ worker: RankWorker, _ gradients: OutgoingGradients, over communicator: Communicator) throws {
         var link = try connect(worker, gradients, over: communicator)
         guard plan.updatesByRows(layout), let problem = plan.capabilities.linear,
-            let step = link.step as? SparseServerStep
+            let stepper = gradients.stepper
         else { return try loop(&link) }
-        let first = try unsafe FirstRow(link, problem, step.stepper.penalty)
+        let first = try unsafe FirstRow(link, problem, stepper.penalty)
         if let board = layout.board {
             // The workers delegate. The serving worker hardly ever frees the lock, so all must finish their first read.
             try communicator.barrier()
