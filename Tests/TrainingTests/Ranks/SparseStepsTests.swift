@@ -284,8 +284,8 @@ struct WithDenseSteps: MinibatchProblem {
             let runs = try [problem, WithDenseSteps(problem)].map { try trainingRun($0, workers: workers, options) }
             let results = try runs.map { try $0.run() }
             #expect(runs.map(\.computesSparseGradients) == [true, false])
-            let losses = results.map { $0.record.points.last!.loss! }
-            #expect(abs(losses[0] - losses[1]) < 0.01 && losses[0] < results[0].record.points[0].loss!)
+            let losses = results.map { $0.record.points.last!.loss }
+            #expect(abs(losses[0] - losses[1]) < 0.01 && losses[0] < results[0].record.points[0].loss)
             // Ties and coarse rounding would turn a difference in the last bit of a gradient into a large one.
             if codec == "nonzeros" { expectClose(results[0].parameters, results[1].parameters, "\(kind)") }
             if codec.hasPrefix("top-k") {
