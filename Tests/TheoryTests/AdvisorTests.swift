@@ -76,7 +76,8 @@ import Training
             NetworkAdvice(parameters: problem.parameterCount, computeSeconds: 1e-3, codecSecondsPerMegabyte: 1e-3),
             runs: runs, seed: 3)
         let found = try advisor.rows(workers: 5, over: network(), running: .max)
-        #expect(found.count(where: { $0.measured != nil }) >= 7)
+        let exact = found.filter { $0.candidate.relaxation == .none }
+        #expect(exact.count == 3 && exact.allSatisfy { $0.measured != nil })
         for row in found {
             guard let free = row.free?.progress, let measured = row.measured else { continue }
             // Only synchronous candidates are compared. For the others, staleness differs between the runs, which end

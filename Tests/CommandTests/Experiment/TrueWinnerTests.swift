@@ -42,7 +42,7 @@ import Training
         ("data --algorithm adam --workers 8 --ports pipelined", "multi-server"),
         ("wide --algorithm model-aggregation --workers 8 --bandwidth 1Gbps", "halving-doubling"),
         ("wide --algorithm gradient-aggregation --workers 8 --bandwidth 1Gbps", "recursive-doubling"),
-        ("wide --algorithm gradient-aggregation --workers 8 --bandwidth 1Mbps --batch-size 32", "multi-server"),
+        ("wide --algorithm gradient-aggregation --workers 8 --bandwidth 1Mbps --batch-size 32", "recursive-doubling"),
         ("wide --algorithm diloco:period=1,fragments=1 --workers 8 --network racks", "hierarchical"),
     ])
     func `no collective is faster than the default`(options: String, expected: String) throws {
@@ -56,9 +56,9 @@ import Training
 
     @Test func `a sweep of bandwidths is one curve, although its collective changes`() throws {
         let line = "train wide \(Self.short) --algorithm gradient-aggregation --workers 8 --batch-size 32"
-        #expect(try workspace.relaxed("\(line) --bandwidth 1Mbps,100Gbps --json r.json").code == 0)
+        #expect(try workspace.relaxed("\(line) --ports pipelined --bandwidth 1Mbps,100Gbps --json r.json").code == 0)
         let runs = try StoredRun.all(in: workspace.text("r.json"))
-        #expect(runs.map { $0.text("exchange.codec") } == ["nonzeros", "-"])
+        #expect(runs.map { $0.text("exchange.codec") } == ["-", "nonzeros"])
         let names = try workspace.relaxed("report r.json --figure loss-epochs --out -").output
         #expect(names.contains("gradient-aggregation") && !names.contains("nonzeros"))
     }

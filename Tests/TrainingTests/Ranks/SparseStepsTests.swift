@@ -301,8 +301,11 @@ struct WithDenseSteps: MinibatchProblem {
         {
             let rows = try SparseDataset(
                 featureCount: features,
-                rows: (0..<96).map { row in
-                    (row % 3 == 0 ? 1 : -1, (0..<20).map { (UInt32(300 * $0 + row * ($0 + 1) % 300), Float(1)) })
+                rows: (0..<96).map { (row: Int) -> (Float, [(UInt32, Float)]) in
+                    // Terms of equal size could cancel, and a sum of 0 is not sent.
+                    let value = Float(Double(row) + 0.137).squareRoot() / 10
+                    let features = (0..<20).map { (k: Int) in UInt32(300 * k + row * (k + 1) % 300) }
+                    return (row % 3 == 0 ? 1 : -1, features.map { ($0, value) })
                 })
             var options = try options("gradient-aggregation", clock: "virtual", collective: collective)
             options.batchSize = 6

@@ -138,7 +138,10 @@ import Testing
                 $0.batchSize = 10
             }.model
         }
-        #expect(models[1] == models[0] && models[2] == models[0])
+        #expect(models[1] == models[0])
+        // A server adds the terms of a minibatch in another order.
+        #expect(zip(models[2].weights, models[0].weights).allSatisfy { abs($0 - $1) < 1e-5 })
+        #expect(abs(models[2].intercept! - models[0].intercept!) < 1e-5)
     }
 
     @Test func `gradient descent with step 1 over L never increases the objective, with any number of workers`()

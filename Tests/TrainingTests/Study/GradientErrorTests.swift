@@ -23,7 +23,8 @@ import Testing
     func `delayed-sgd has the error of a plain loop over the first epoch`(
         kind: PlainLinearModel.Kind, one: Delays
     ) throws {
-        let model = try PlainLinearModel(kind, rows: 60, l2: one.l2)
+        // On sparse rows, `delayed-sgd` spreads a penalty, which the plain loop does not.
+        let model = try PlainLinearModel(kind, rows: 60, l2: kind == .denseSoftmax ? one.l2 : 0)
         let found = try #require(
             try studiedError(model.problem, "delayed-sgd:law=\(one.law)") { $0.batchSize = one.batchSize })
         let law = try DelayLaw(parsing: one.law, at: "here")

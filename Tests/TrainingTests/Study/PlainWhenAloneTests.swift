@@ -21,7 +21,9 @@ import Testing
         }
         let problems = try builtInProblems() + sparseProblems()
         let plain = try problems.filter { try isPlain($0, workers: 1, both[0]) }
-        #expect(optimizer == "sgd" ? plain.count == problems.count : !plain.isEmpty)
+        // Only `delayed-sgd` spreads a penalty over sparse rows.
+        let spread = problems.count { $0.capabilities.sparseRows?.hasSparseGradients == false }
+        #expect(optimizer == "sgd" ? plain.count == problems.count - spread : !plain.isEmpty)
         for problem in plain {
             let models = try both.map { try trainingRun(problem, workers: 1, $0).run().parameters }
             #expect(zip(models[0], models[1]).allSatisfy { abs($0 - $1) < 1e-5 } && models[0].contains { $0 != 0 })

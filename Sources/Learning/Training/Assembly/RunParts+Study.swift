@@ -51,7 +51,9 @@ extension RunParts {
         if run.workers == 1, algorithm is any PlainWhenAlone {
             // On sparse rows, an optimizer of `delayed-sgd` may skip the parameters that a minibatch does not touch.
             let maySkip = options.stepRule.needsOptimizer && run.capabilities.sparseRows != nil
-            return mayBeRepeated && options.exchange.collective == nil && !maySkip
+            // It also spreads a penalty over the rows.
+            let spreadsPenalty = run.steppedRows(spreadsPenalty: true)?.hasSparseGradients == false
+            return mayBeRepeated && options.exchange.collective == nil && !maySkip && !spreadsPenalty
         }
         guard hasTwin else { return false }
         if run.workers > 1, (algorithm as? any SharingOneModel)?.asksForCopies == true { return false }

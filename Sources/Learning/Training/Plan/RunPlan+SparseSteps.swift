@@ -36,7 +36,8 @@ extension RunPlan {
     /// of this many `minibatches`. `spreadsPenalty` says whether plain steps spread the penalty over the rows.
     func steppedRows(spreadsPenalty: Bool, minibatches: Int = 1) -> (any SparseRowProblem)? {
         guard let rows = capabilities.sparseRows, let listed = capabilities.listedRows, options.clock.processes == nil,
-            obstacleToSparseGradients(spreadsPenalty: spreadsPenalty) == nil
+            obstacleToSparseGradients(spreadsPenalty: spreadsPenalty) == nil,
+            options.replay?.needsDenseSteps(in: self) != true
         else { return nil }
         // A dense step would not spread a penalty. And a single row has no parameter twice, so it is never too long.
         let isAlwaysSparse = !rows.hasSparseGradients || options.rowsPerUpdate.multiplied(by: minibatches) == 1

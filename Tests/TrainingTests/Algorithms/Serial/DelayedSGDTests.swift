@@ -86,22 +86,18 @@ import Testing
         #expect(try run(problem, law: "constant:3", change).parameters != plain.parameters)
     }
 
-    @Test(arguments: laws, [1, 3]) func `gradients of few coordinates give the same bits as whole vectors`(
+    @Test(arguments: laws, [1, 3]) func `gradients of few coordinates give the model of whole vectors`(
         law: String, batch: Int
     ) throws {
         let rows = try classificationRows(90, features: 300)
         let linear = LossKind.allCases.map { LinearProblem(objective: LinearObjective(loss: $0), train: rows) }
         let problems = linear + [try SoftmaxProblem(train: topicRows(90, features: 300))] as [any MinibatchProblem]
         for problem in problems {
-            // Clipping needs whole vectors, even if no gradient is as long as the limit.
-            let (sparse, whole) = try (
-                run(problem, law: law) { $0.batchSize = batch },
-                run(problem, law: law) {
-                    $0.batchSize = batch
-                    $0.stepRule.clipNorm = 1e30
-                }
-            )
-            #expect(sparse.parameters == whole.parameters && sparse.parameters.contains { $0 != 0 })
+            let sparse = try run(problem, law: law) { $0.batchSize = batch }
+            let whole = try run(WithDenseSteps(problem), law: law) { $0.batchSize = batch }
+            let largest = whole.parameters.map(abs).max() ?? 0
+            #expect(
+                largest > 0 && zip(sparse.parameters, whole.parameters).allSatisfy { abs($0 - $1) <= 2e-5 * largest })
             #expect(sparse.record.staleness.all == whole.record.staleness.all)
             #expect(sparse.updateLog.map(\.readVersion) == whole.updateLog.map(\.readVersion))
         }

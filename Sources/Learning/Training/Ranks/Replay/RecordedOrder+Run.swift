@@ -77,6 +77,7 @@ extension RecordedOrder {
         ] + optional + declaredFacts(of: options)
             + (options.attached.scalesAsNeeded ? [Fact(key: scalingKey, value: "true")] : [])
             + (options.attached.hasPilotedStep ? [Fact(key: pilotKey, value: "true")] : [])
+            + [Fact(key: processesKey, value: "\(options.clock.processes != nil)")]
     }
 
     /// The settings that `facts(of:_:_:)` lists itself, with the keys and spellings of format 2 of the file.
@@ -118,9 +119,18 @@ extension RecordedOrder {
     /// Whether a pilot found the recorded run's step size. A saved model remembers such a step size.
     package var hasPilotedStep: Bool { value(Self.pilotKey) != nil }
 
+    private static let processesKey = "hasProcesses"
+
+    /// Whether a replay must take dense steps, as the recorded run did. Sparse steps round differently, and spread a
+    /// penalty. Processes send dense vectors. Before 0.11, so did most plain steps on small models.
+    func needsDenseSteps(in plan: RunPlan) -> Bool {
+        if let hasProcesses = value(Self.processesKey) { return hasProcesses == "true" }
+        return value("gradients") == "vectors" && !plan.hasLargeModel && !plan.options.stepRule.needsOptimizer
+    }
+
     /// The facts that may differ in a replay. Evaluations do not change the updates. Any scaling shows in the checksum
     /// of the data, and a pilot's result shows in the step size.
-    private static let uncheckedKeys: Set = ["evaluationsPerEpoch", scalingKey, pilotKey]
+    private static let uncheckedKeys: Set = ["evaluationsPerEpoch", scalingKey, pilotKey, processesKey]
 
     /// Throws if the run differs from the recorded one.
     func check(_ plan: RunPlan, _ server: GradientServerFacts, _ stepSize: StepSize) throws(InputError) {

@@ -210,7 +210,7 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
                 worker.note(finite: areFinite[current])
             }
             if let gradientProbe, gradientProbe.isSampled(step.t) {
-                gradients.compareGradients(current, at: worker.x, gradientProbe)
+                gradients.compareGradients(current, delay: pending.delay, at: worker.x, gradientProbe)
             }
             let size = delayed.size(step.size, tau: UInt64(pending.delay))
             probe?.note(worker.x, stepSize: size)

@@ -63,10 +63,13 @@ internal import Platform
     }
 
     /// Passes two gradients to the probe: the one in the slot, and the gradient of the same rows at `x`.
-    func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe) {
+    func compareGradients(_ slot: Int, delay: Int, at x: Vector, _ probe: GradientProbe) {
+        let model = unsafe x.floats.baseAddress!
+        // The probe rounds differently, and without a delay the error must be exactly 0.
+        if delay == 0 { return unsafe probe.compare(rows(of: slot), read: model, write: model) }
         unsafe probe.compare(rows(of: slot)) { atRead, atWrite in
             unsafe gradients[places.pointer[slot]].descend(atRead.pointer, -1)
-            unsafe probe.addGradient(of: rows(of: slot), at: x.floats.baseAddress!, to: atWrite)
+            unsafe probe.addGradient(of: rows(of: slot), at: model, to: atWrite)
         }
     }
 }

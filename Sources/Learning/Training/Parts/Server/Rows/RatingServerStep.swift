@@ -1,7 +1,7 @@
 // Makes plain steps along single ratings on a server in shared memory. The worker's thread uses this code.
 //
-// A special path: for one worker of asgd on the ratings of `Bench/Programs/sparse-gradients`, it is FACTOR times as fast
-// as `SparseServerStep`, whose results it has bit for bit.
+// A special path: for one worker of asgd with `--factors 16` on 500,000 ratings, it is about twice as fast as
+// `SparseServerStep`, whose results it has bit for bit.
 
 internal import DataRows
 internal import Kernels

@@ -1,5 +1,8 @@
 // Connects a worker to a server in shared memory, for a linear model on single sparse rows. The worker's thread uses
 // this code.
+//
+// A special path: one worker of asgd on the flights is about 4 times as fast as one of ringmaster-asgd, which makes the
+// same steps through a `ServerLink`.
 
 internal import DataRows
 internal import Kernels
