@@ -302,7 +302,7 @@ struct WithDenseSteps: MinibatchProblem {
             let rows = try SparseDataset(
                 featureCount: features,
                 rows: (0..<96).map { (row: Int) -> (Float, [(UInt32, Float)]) in
-                    // Terms of equal size could cancel, and a sum of 0 is not sent.
+                    // Terms of equal size, such as those of an intercept, could cancel. A sum of 0 is not sent.
                     let value = Float(Double(row) + 0.137).squareRoot() / 10
                     let features = (0..<20).map { (k: Int) in UInt32(300 * k + row * (k + 1) % 300) }
                     return (row % 3 == 0 ? 1 : -1, features.map { ($0, value) })
@@ -310,7 +310,7 @@ struct WithDenseSteps: MinibatchProblem {
             var options = try options("gradient-aggregation", clock: "virtual", collective: collective)
             options.batchSize = 6
             change(&options)
-            let problem = LinearProblem(objective: LinearObjective(l2: l2), train: rows)
+            let problem = LinearProblem(objective: LinearObjective(l2: l2, intercept: false), train: rows)
             return try #require(trainingRun(problem, workers: 8, options).run().record.exchange?.bytesPerIteration)
         }
         let plain = try bytes()
