@@ -36,13 +36,20 @@ extension RunPlan {
     /// of this many `minibatches`. `spreadsPenalty` says whether plain steps spread the penalty over the rows.
     func steppedRows(spreadsPenalty: Bool, minibatches: Int = 1) -> (any SparseRowProblem)? {
         guard let rows = capabilities.sparseRows, let listed = capabilities.listedRows, options.clock.processes == nil,
-            obstacleToSparseGradients(spreadsPenalty: spreadsPenalty) == nil,
-            options.replay?.needsDenseSteps(in: self) != true
+            obstacleToSparseGradients(spreadsPenalty: spreadsPenalty) == nil, !replaysDenseSteps
         else { return nil }
         // A dense step would not spread a penalty. And a single row has no parameter twice, so it is never too long.
         let isAlwaysSparse = !rows.hasSparseGradients || options.rowsPerUpdate.multiplied(by: minibatches) == 1
         let cost = Self.unlistedCost * Double(minibatches)
         return isAlwaysSparse || areSparseStepsFaster(on: listed, minibatches: cost) ? rows : nil
+    }
+
+    /// Whether the run replays one that took dense steps. Sparse steps would round differently, and spread a penalty.
+    /// Processes send dense vectors. Before 0.11, so did most plain steps on small models.
+    private var replaysDenseSteps: Bool {
+        guard let order = options.replay else { return false }
+        if let hasProcesses = order.value(RecordedOrder.processesKey) { return hasProcesses == "true" }
+        return order.value("gradients") == "vectors" && !hasLargeModel && !options.stepRule.needsOptimizer
     }
 
     /// The option that keeps `steppedRows` from being sparse; nil if there is none.

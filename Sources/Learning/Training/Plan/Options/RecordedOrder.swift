@@ -219,6 +219,7 @@ public struct RecordedOrder: Sendable, Equatable {
 
 extension RecordedOrder {
     static let rowsPerBlockKey = "rowsPerBlock"
+    static let processesKey = "hasProcesses"
 
     /// Whether the recorded run divided its rows in whole blocks. Released versions did that however few rows there
     /// were, and a replay must give each worker the same rows.

@@ -119,15 +119,6 @@ extension RecordedOrder {
     /// Whether a pilot found the recorded run's step size. A saved model remembers such a step size.
     package var hasPilotedStep: Bool { value(Self.pilotKey) != nil }
 
-    private static let processesKey = "hasProcesses"
-
-    /// Whether a replay must take dense steps, as the recorded run did. Sparse steps round differently, and spread a
-    /// penalty. Processes send dense vectors. Before 0.11, so did most plain steps on small models.
-    func needsDenseSteps(in plan: RunPlan) -> Bool {
-        if let hasProcesses = value(Self.processesKey) { return hasProcesses == "true" }
-        return value("gradients") == "vectors" && !plan.hasLargeModel && !plan.options.stepRule.needsOptimizer
-    }
-
     /// The facts that may differ in a replay. Evaluations do not change the updates. Any scaling shows in the checksum
     /// of the data, and a pilot's result shows in the step size.
     private static let uncheckedKeys: Set = ["evaluationsPerEpoch", scalingKey, pilotKey, processesKey]
