@@ -70,14 +70,13 @@ import Training
         let team = try WorkerTeam(placement: .unpinned(workers: 1))
         let data = try SparseDataset(rows: rows)
         let problem = LinearProblem(
-            objective: LinearObjective(loss: .logistic, l2: 0.01, intercept: true), train: data, test: nil)
+            objective: LinearObjective(loss: .logistic, l2: 0.001, intercept: true), train: data, test: nil)
         let runs = try TargetRuns(problem, team: team, workers: 5, batchSize: 8, epochs: 2, seed: 3)
         var advisor = Advisor(
             NetworkAdvice(parameters: problem.parameterCount, computeSeconds: 1e-3, codecSecondsPerMegabyte: 1e-3),
             runs: runs, seed: 3)
         let found = try advisor.rows(workers: 5, over: network(), running: .max)
-        let exact = found.filter { $0.candidate.relaxation == .none }
-        #expect(exact.count == 3 && exact.allSatisfy { $0.measured != nil })
+        #expect(found.count(where: { $0.measured != nil }) >= 7)
         for row in found {
             guard let free = row.free?.progress, let measured = row.measured else { continue }
             // Only synchronous candidates are compared. For the others, staleness differs between the runs, which end

@@ -64,6 +64,19 @@ protocol ExactPayload: Payload where Failure == FabricError {
 }
 
 extension ExactPayload {
+    func pack(_ chunk: Chunk) {}
+    func unpack(_ chunk: Chunk, as arrival: Arrival) {}
+
+    /// By default, a chunk travels as a copy.
+    func post(_ chunk: Chunk, to peer: Int) throws(FabricError) -> Communicator.Posted {
+        try send(chunk.range, and: 0..<0, to: peer)
+        return .copied(to: peer)
+    }
+
+    func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws(FabricError) {
+        try receive(chunk.range, and: 0..<0, from: peer, adding: arrival == .term)
+    }
+
     func addAlike(from peer: Int, number: Int) throws(FabricError) { try receive(whole, from: peer, adding: true) }
 
     func receive(_ chunk: Chunk, from peer: Int, adding: Bool) throws(FabricError) {
@@ -94,9 +107,6 @@ extension ExactPayload {
     var elements: Int { unsafe vector.count }
 
     private func floats(_ range: Range<Int>) -> FloatVector { unsafe FloatVector(rebasing: vector[range]) }
-
-    func pack(_ chunk: Chunk) {}
-    func unpack(_ chunk: Chunk, as arrival: Arrival) {}
 
     func post(_ chunk: Chunk, to peer: Int) throws(FabricError) -> Communicator.Posted {
         try unsafe communicator.lend(floats(chunk.range), to: peer)

@@ -12,7 +12,7 @@ struct PlainLinearModel {
     enum Kind: CaseIterable { case logistic, squared, sparseSoftmax, denseSoftmax }
 
     let kind: Kind
-    let problem: any MinibatchProblem
+    var problem: any MinibatchProblem
     let l2: Double
     /// Each row with all its features, and a last 1 for the intercept.
     let rows: [[Double]]
@@ -78,6 +78,17 @@ struct PlainLinearModel {
     func gradient(_ x: [Double], of chosen: [Int]? = nil) -> [Double] {
         let chosen = chosen ?? Array(rows.indices)
         return chosen.reduce(penaltyGradient(x)) { $0.plus(1 / Double(chosen.count), lossGradient($1, x)) }
+    }
+
+    /// A step from `x` along the gradient of one row at `read`. The row applies its share of the penalty to its own
+    /// features, as an implicit step.
+    func spreadStep(from x: [Double], read: [Double], row: Int, _ gamma: Double) -> [Double] {
+        var next = x.plus(-gamma, lossGradient(row, read))
+        for j in 0..<features where rows[row][j] != 0 {
+            let share = Double(rows.count) / Double(rows.count { $0[j] != 0 })
+            for k in 0..<outputs { next[index(j, k)] /= 1 + gamma * l2 * share }
+        }
+        return next
     }
 
     /// The samplers that the workers of `run` have.

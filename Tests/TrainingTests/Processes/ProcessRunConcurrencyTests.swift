@@ -1,5 +1,6 @@
 import Measurement
 import Messaging
+import Objectives
 import Platform
 import SwitchModel
 import Testing
@@ -20,6 +21,23 @@ import Testing
         #expect(replayed.parameters == recorded.parameters)
         #expect(replayed.record.staleness.all.mean == recorded.record.staleness.all.mean)
         #expect(replayed.record.staleness.delayedBy == recorded.record.staleness.delayedBy)
+    }
+
+    /// Without processes, this model would take sparse steps, which spread the penalty.
+    @Test(arguments: ["asgd", "ssp"]) func `a replay keeps the whole penalty that processes apply`(algorithm: String)
+        throws
+    {
+        let problem = LinearProblem(
+            objective: LinearObjective(l2: 0.05), train: try classificationRows(512, features: 3_000))
+        var options = try ProcessRunTests.options(algorithm)
+        options.recordsOrder = true
+        let recorded = try ProcessRunTests.result(options, problem: { _ in problem })
+        options.recordsOrder = false
+        options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+        options.clock.computeSeconds = 1
+        #expect(try trainingRun(problem, workers: 4, options).computesSparseGradients)
+        options.replay = recorded.order
+        #expect(try trainingRun(problem, workers: 4, options).run().parameters == recorded.parameters)
     }
 
     /// Process 2 runs the server of asgd, and no rank of the others.

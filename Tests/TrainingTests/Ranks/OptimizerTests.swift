@@ -55,8 +55,9 @@ private struct PlainOptimizer {
 
     @Test(arguments: PlainOptimizer.names)
     func `workers and servers equal a plain loop with warm-up and cosine decay`(optimizer: String) throws {
-        // With Adagrad, servers spread a penalty over the rows, which the plain loop does not.
-        let model = optimizer.hasPrefix("adagrad") ? try PlainLinearModel(.squared, l2: 0) : model
+        // With Adagrad, sparse steps spread the penalty over the rows, which the plain loop does not.
+        var model = model
+        if optimizer.hasPrefix("adagrad") { model.problem = WithDenseSteps(model.problem) }
         let algorithms = [
             ("gradient-aggregation", 3), ("global-replica", 3), ("minibatch-sgd", 1), ("asgd", 1), ("ssp", 1),
             ("asgd:servers=3,atomic=no,pieces=3", 1), ("ringmaster-asgd", 1), ("rennala-sgd", 1), ("dc-asgd", 1),

@@ -23,8 +23,7 @@ import Testing
     func `delayed-sgd has the error of a plain loop over the first epoch`(
         kind: PlainLinearModel.Kind, one: Delays
     ) throws {
-        // On sparse rows, `delayed-sgd` spreads a penalty, which the plain loop does not.
-        let model = try PlainLinearModel(kind, rows: 60, l2: kind == .denseSoftmax ? one.l2 : 0)
+        let model = try PlainLinearModel(kind, rows: 60, l2: one.l2)
         let found = try #require(
             try studiedError(model.problem, "delayed-sgd:law=\(one.law)") { $0.batchSize = one.batchSize })
         let law = try DelayLaw(parsing: one.law, at: "here")
@@ -33,7 +32,7 @@ import Testing
             sampler.advance()
             return (rows: sampler.chosen, read: max(0, t - law.delay(UInt64(t), seed: 1)))
         }
-        let expected = model.gradientError(of: updates)
+        let expected = model.gradientError(of: updates, spreadsPenalty: one.l2 > 0 && kind != .denseSoftmax)
         #expect(expected > 0.01)
         #expect(abs(found.value / expected - 1) < 1e-3)
         #expect(found.samples == updates.count)

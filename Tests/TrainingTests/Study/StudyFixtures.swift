@@ -69,12 +69,18 @@ func builtInProblems() throws -> [any MinibatchProblem] {
 
 extension PlainLinearModel {
     /// The gradient error of updates with gamma = 0.1, each with its rows and the version that it read.
-    func gradientError(of updates: [(rows: [Int], read: Int)], isSampled: (Int) -> Bool = { _ in true }) -> Double {
+    func gradientError(
+        of updates: [(rows: [Int], read: Int)], spreadsPenalty: Bool = false, isSampled: (Int) -> Bool = { _ in true }
+    ) -> Double {
         var models = [zeros]
         var (errors, norms) = (0.0, 0.0)
         for (t, update) in updates.enumerated() {
             let (old, new) = (models[update.read], models[t])
-            models.append(new.plus(-0.1, gradient(old, of: update.rows)))
+            if spreadsPenalty {
+                models.append(spreadStep(from: new, read: old, row: update.rows[0], 0.1))
+            } else {
+                models.append(new.plus(-0.1, gradient(old, of: update.rows)))
+            }
             guard isSampled(t) else { continue }
             // On sparse rows the error leaves out the penalty.
             let both = [old, new].map {

@@ -42,18 +42,6 @@ internal import Messaging
 
     var elements: Int { (unsafe body.count - adder.exponentBytes) / 2 }
 
-    func pack(_ chunk: Chunk) {}
-    func unpack(_ chunk: Chunk, as arrival: Arrival) {}
-
-    func post(_ chunk: Chunk, to peer: Int) throws(FabricError) -> Communicator.Posted {
-        try send(chunk.range, and: 0..<0, to: peer)
-        return .copied(to: peer)
-    }
-
-    func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws(FabricError) {
-        try receive(chunk.range, and: 0..<0, from: peer, adding: arrival == .term)
-    }
-
     func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError) {
         let bytes = 2 * (head.count + tail.count)
         try unsafe communicator.send(byteCount: adder.exponentBytes + bytes, pricedAs: bytes, to: peer) { message in

@@ -26,18 +26,6 @@ extension SumCollective {
 
     private func floats(_ range: Range<Int>) -> FloatVector { unsafe FloatVector(rebasing: vector[range]) }
 
-    func pack(_ chunk: Chunk) {}
-    func unpack(_ chunk: Chunk, as arrival: Arrival) {}
-
-    func post(_ chunk: Chunk, to peer: Int) throws(FabricError) -> Communicator.Posted {
-        try send(chunk.range, and: 0..<0, to: peer)
-        return .copied(to: peer)
-    }
-
-    func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws(FabricError) {
-        try receive(chunk.range, and: 0..<0, from: peer, adding: arrival == .term)
-    }
-
     func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError) {
         let count = head.count + tail.count
         var nonzeros = 0

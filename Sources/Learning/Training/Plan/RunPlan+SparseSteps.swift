@@ -36,7 +36,7 @@ extension RunPlan {
     /// of this many `minibatches`. `spreadsPenalty` says whether plain steps spread the penalty over the rows.
     func steppedRows(spreadsPenalty: Bool, minibatches: Int = 1) -> (any SparseRowProblem)? {
         guard let rows = capabilities.sparseRows, let listed = capabilities.listedRows, options.clock.processes == nil,
-            obstacleToSparseGradients(spreadsPenalty: spreadsPenalty) == nil, !replaysDenseSteps
+            obstacleToSparseGradients(spreadsPenalty: spreadsPenalty) == nil, !replaysDenseSteps(on: rows)
         else { return nil }
         // A dense step would not spread a penalty. And a single row has no parameter twice, so it is never too long.
         let isAlwaysSparse = !rows.hasSparseGradients || options.rowsPerUpdate.multiplied(by: minibatches) == 1
@@ -45,11 +45,15 @@ extension RunPlan {
     }
 
     /// Whether the run replays one that took dense steps. Sparse steps would round differently, and spread a penalty.
-    /// Processes send dense vectors. Before 0.11, so did most plain steps on small models.
-    private var replaysDenseSteps: Bool {
+    private func replaysDenseSteps(on rows: any SparseRowProblem) -> Bool {
         guard let order = options.replay else { return false }
+        // Processes send dense vectors.
         if let hasProcesses = order.value(RecordedOrder.processesKey) { return hasProcesses == "true" }
-        return order.value("gradients") == "vectors" && !hasLargeModel && !options.stepRule.needsOptimizer
+        // An order from before 0.11 does not say, so apply the rules that its run had.
+        if options.stepRule.needsOptimizer {
+            return options.batchSize.multiplied(by: rows.mostRunsPerRow) > problem.parameterCount
+        }
+        return order.value("gradients") == "vectors" && !hasLargeModel
     }
 
     /// The option that keeps `steppedRows` from being sparse; nil if there is none.

@@ -127,8 +127,10 @@ extension GradientServerAlgorithm where Self: ServerLoop {
             // The workers delegate. The serving worker hardly ever frees the lock, so all must finish their first read.
             try communicator.barrier()
             try runLoop(link, first, DelegatedRowLock(first.server, board, longestRow: problem.train.longestRow))
+        } else if worker.workers == 1 {
+            try runLoop(link, first, SoleRowLock(server: first.server))
         } else {
-            try runLoop(link, first, SharedRowLock(server: first.server, isAlone: worker.workers == 1))
+            try runLoop(link, first, SharedRowLock(server: first.server))
         }
         // The loop uses pointers into memory that `link` refers to.
         withExtendedLifetime(link) {}
