@@ -8,7 +8,9 @@ internal import Kernels
 ///
 /// When the step size changes, error feedback multiplies the whole residual. So the residual is kept as `scale` times
 /// the stored floats, and only `scale` changes.
-@safe final class ListResidual {
+///
+/// It is a struct, because a class would check for exclusive access at each element.
+@safe struct ListResidual {
     /// `scale` is multiplied into the floats before it leaves this range, so that they neither vanish nor overflow.
     private static let usableScales = 0x1p-20...0x1p20
 
@@ -34,11 +36,11 @@ internal import Kernels
         init(floats: Int) { sorter = SparseSorter(elements: floats) }
     }
 
-    /// `stored` must be all zeros, and must outlive this object.
+    /// `stored` must be all zeros, and must outlive this value.
     init(in stored: UnsafeMutablePointer<Float>) { unsafe self.stored = stored }
 
     /// Encodes v = `gradient` + `factor` times the residual, and keeps v - Q(v). Returns the number of bytes written.
-    func encode(
+    mutating func encode(
         _ gradient: SparseEntries, from first: Int, factor: Float, by codec: ListCodec, draw: CodecDraw,
         into bytes: inout MutableRawSpan, _ scratch: Scratch
     ) throws(CodecError) -> Int {
@@ -58,7 +60,7 @@ internal import Kernels
     }
 
     /// Makes the stored floats the residual itself.
-    func settle() {
+    mutating func settle() {
         for index in used { set(index, to: unsafe Float(scale) * stored[Int(index)]) }
         scale = 1
         // All ranks are outdated. The next `take` finds new ones.
@@ -66,7 +68,7 @@ internal import Kernels
         leastRank = .max
     }
 
-    private func add(_ list: UnsafeBufferPointer<Pair>, from first: Int) {
+    private mutating func add(_ list: UnsafeBufferPointer<Pair>, from first: Int) {
         let inverse = Float(1 / scale)
         let stored = unsafe stored
         for i in 0..<list.count { unsafe prefetchForWriting(stored + (Int(list[i].index) &- first)) }
@@ -93,7 +95,7 @@ internal import Kernels
     }
 
     /// Moves up to `count` of the largest elements to `list`.
-    private func take(_ count: Int, into list: SparseVector) {
+    private mutating func take(_ count: Int, into list: SparseVector) {
         let room = min(count, used.count)
         list.removeAll()
         let pairs = unsafe list.appendPairs(room)
@@ -103,7 +105,7 @@ internal import Kernels
             guard let rank = ranks.popMax() else {
                 if leastRank == 0 { break }
                 leastRank = 0
-                keepLargest(of: used.lazy.map(element).filter { $0.value != 0 }.map(\.magnitudeRank), forTaking: count)
+                keepLargest(of: used.map(element).filter { $0.value != 0 }.map(\.magnitudeRank), forTaking: count)
                 continue
             }
             guard isCurrent(rank) else { continue }
@@ -117,7 +119,7 @@ internal import Kernels
 
     /// Raises `leastRank` if there are many `candidates`, and puts the rest into the heap. It gets enough to take
     /// `count` for many steps, so that a search of all used floats is rare.
-    private func keepLargest(of candidates: [UInt64], forTaking count: Int) {
+    private mutating func keepLargest(of candidates: [UInt64], forTaking count: Int) {
         let wanted = max(8 * count, used.count / 16, 64)
         if candidates.count > wanted {
             // The high bits of a rank are the float's exponent and the first three bits of its fraction.

@@ -13,6 +13,8 @@
     private let starts = UnsafeMutablePointer<UInt32>.allocate(capacity: 1 << mostDigitBits)
 
     private static var mostDigitBits: Int { 11 }
+    /// Up to this length, insertion beats the radix sort. Such a list is mostly a single row, which is sorted already.
+    private static var mostInserted: Int { 32 }
 
     /// A sorter for vectors of `elements` floats.
     package init(elements: Int) { indexBits = Int.bitWidth - max(1, elements - 1).leadingZeroBitCount }
@@ -54,6 +56,7 @@
         _ source: UnsafeMutablePointer<Pair>, _ count: Int,
         _ buffers: (UnsafeMutablePointer<Pair>, UnsafeMutablePointer<Pair>)
     ) -> UnsafeMutablePointer<Pair> {
+        if count <= Self.mostInserted { return unsafe Self.sortedByInsertion(source, count, into: buffers.0) }
         // A pass also takes time for each possible digit, so short lists get short digits.
         let digitBitsLimit = min(Self.mostDigitBits, max(4, Int.bitWidth - count.leadingZeroBitCount))
         let passes = (indexBits + digitBitsLimit - 1) / digitBitsLimit
@@ -79,6 +82,22 @@
             unsafe from = to
         }
         return unsafe from
+    }
+
+    private static func sortedByInsertion(
+        _ source: UnsafePointer<Pair>, _ count: Int, into sorted: UnsafeMutablePointer<Pair>
+    )
+        -> UnsafeMutablePointer<Pair>
+    {
+        for i in 0..<count {
+            var place = i
+            while unsafe place > 0 && sorted[place &- 1].index > source[i].index {
+                unsafe sorted[place] = sorted[place &- 1]
+                place &-= 1
+            }
+            unsafe sorted[place] = source[i]
+        }
+        return unsafe sorted
     }
 
     /// Adds adjacent entries with equal indices. Returns the number of entries in `sum`.
