@@ -35,6 +35,17 @@ struct DateColumnTests {
         try expectRefusal("predict m new --out p", in: workspace, ["new:2", "0.75", "13:05"])
     }
 
+    @Test(arguments: storages) func `dates and times do not replace each other`(storage: String) throws {
+        try train(storage, Self.date)
+        for time in ["13:05", "45600 days"] {
+            try writeNewRows("NA", time)
+            try expectRefusal("predict m new --out p", in: workspace, ["new:3", time, "2024-12-31"])
+        }
+        try train(storage) { "\($0 + 10):30" }
+        try writeNewRows("2024-08-25")
+        try expectRefusal("predict m new --out p", in: workspace, ["new:2", "2024-08-25", "13:05"])
+    }
+
     @Test(arguments: storages) func `a date among serial numbers is refused`(storage: String) throws {
         try train(storage) { "\(45_290 + 30 * $0)" }
         try writeNewRows("2024-08-25")

@@ -9,7 +9,8 @@ struct DateColumn {
     private let monthFirst, dayFirst: [Double?]?
     /// The year of each string that has a year of two digits.
     private let shortYears: [Int?]
-    private let hasDate: Bool
+    /// False for times of day and durations; nil if all strings are placeholders.
+    let hasDate: Bool?
     private let hasDuration: Bool
     /// Whether the dates recur and are at least a month apart, so that they can also be categories.
     private let areMonths: Bool
@@ -60,7 +61,7 @@ struct DateColumn {
         }
         // Placeholders become NaN, and years of two digits move from the usual window into `years`.
         let shifted = zip(days, shortYears).map { day, year in (day ?? .nan) + (year.map(years.shift) ?? 0) }
-        let kind = if hasDuration { "durations" } else if hasDate { "dates" } else { "times" }
+        let kind = if hasDuration { "durations" } else if hasDate != false { "dates" } else { "times" }
         let doubt = doubts.isEmpty ? nil : "has \(kind); " + doubts.joined(separator: "; ")
         return (shifted, trainedDayFirst ?? isDayFirst, years, doubt)
     }
@@ -78,12 +79,11 @@ struct DateColumn {
         monthFirst = readings[0]?.days
         dayFirst = readings[1]?.days
         shortYears = valid.shortYears
-        // A column of nothing but placeholders counts as dates.
-        hasDate = valid.hasDate ?? true
+        hasDate = valid.hasDate
         hasDuration = valid.hasDuration
         let valuesRecur = table.counts.reduce(0, +) >= 2 * table.count
         areMonths =
-            hasDate && (2...CategoryTable.limit).contains(table.count) && valuesRecur
+            hasDate != false && (2...CategoryTable.limit).contains(table.count) && valuesRecur
             && readings.contains { $0?.areMonthsApart == true }
         mayBeCodes =
             table.count <= CategoryTable.mostDatesAsCategories
@@ -159,16 +159,17 @@ extension CategoryTable {
         )
     }
 
-    /// Returns an error for the first string that is not a date, in a column that had dates in training. `base` is the
-    /// start of the file's text.
-    func firstNonDate(column: String, base: UnsafePointer<UInt8>) -> CSVFault {
+    /// Returns an error for the first string that is not a date, in a column that had dates in training. `hadTimes`
+    /// says whether these were times of day or durations; nil if that is unknown. `base` is the start of the file's text.
+    func firstNonDate(column: String, hadTimes: Bool?, base: UnsafePointer<UInt8>) -> CSVFault {
         // The dates may be valid one by one, but mix both orders of day and month, or mix with times of day.
         let readings = [false, true].compactMap { DateReading(self, isDayFirst: $0, allowsNonDates: true) }
         let inBestOrder = readings.min { $0.nonDates.count < $1.nonDates.count }?.nonDates.first
-        let field = inBestOrder ?? (0..<count).first { !isDate($0) && !isPlaceholder($0) } ?? 0
-        return unsafe fault(
-            field, column: column, base: base,
-            expected: "a date such as 2024-12-31, a time such as 13:05 or a duration such as 3 days, as in training")
+        let values = (0..<count).lazy.filter { !isPlaceholder($0) }
+        let field = inBestOrder ?? values.first { !isDate($0) } ?? values.first ?? 0
+        let forms = (date: "a date such as 2024-12-31", time: "a time such as 13:05 or a duration such as 3 days")
+        let expected = hadTimes.map { $0 ? forms.time : forms.date } ?? "\(forms.date), or \(forms.time)"
+        return unsafe fault(field, column: column, base: base, expected: expected + ", as in training")
     }
 
     /// Returns an error for the first date, in a column that had numbers in training; nil if all are placeholders.

@@ -26,6 +26,8 @@ package struct TableDialect: Codable, Sendable, Equatable {
     /// The columns without any value, which may have numbers or dates in later files. Nil in models up to version 0.10,
     /// some of which do not say which columns had dates.
     var emptyColumns: [String]?
+    /// The columns with times of day or durations, as opposed to dates. Nil in models up to version 0.10.
+    var timeColumns: [String]?
     /// The type of the labels in the program that passed the table. A saved model stores it in its `ReadingRules`.
     package var labels: DeclaredLabels?
     /// For ratings: the indices of the user, the item and the rating.

@@ -120,6 +120,9 @@ struct CSVReader {
                 !(0..<rowCount).contains { unsafe !values.pointer[$0 * width + k].isNaN }
             }
             spelling.emptyColumns = emptyFeatures.map { layout.names[layout.features[$0]] }
+            spelling.timeColumns = layout.features.filter { texts[$0]?.dates?.hasDate == false }.map {
+                layout.names[$0]
+            }
         }
         try labels.resize(to: rowCount)
         let fields = try TableFields(
@@ -144,6 +147,7 @@ struct CSVReader {
         let trained = options.earlier?.table
         spelling.fillsGapsWithZeros = trained == nil ? true : trained?.fillsGapsWithZeros
         spelling.emptyColumns = trained?.emptyColumns
+        spelling.timeColumns = trained?.timeColumns
         return spelling
     }
 
@@ -338,10 +342,12 @@ struct CSVReader {
             guard let strings = texts[column] else { return nil }
             let base = text.baseAddress!
             let name = layout.names[column]
-            guard strings.dates != nil else {
-                guard layout.requiringDates.contains(column) else { return nil }
-                return unsafe strings.table.firstNonDate(column: name, base: base)
+            let hadTimes = options.earlier?.table?.timeColumns?.contains(name)
+            let hasOtherKind = hadTimes != nil && strings.dates?.hasDate == hadTimes
+            if layout.requiringDates.contains(column) && (strings.dates == nil || hasOtherKind) {
+                return unsafe strings.table.firstNonDate(column: name, hadTimes: hadTimes, base: base)
             }
+            if strings.dates == nil { return nil }
             if layout.requiringNumbers.contains(column) {
                 return unsafe strings.table.firstDate(column: name, base: base)
             }
