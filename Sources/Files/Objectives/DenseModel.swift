@@ -139,7 +139,7 @@ extension DenseModel {
     }
 
     /// Makes a model from the content of its file. `name` is for messages.
-    package init(_ file: SafeTensors, name: String) throws(InputError) {
+    package init(_ file: SafeTensors, name: String, isContinued: Bool = false) throws(InputError) {
         func text(_ key: Key, _ expected: String) throws(InputError) -> String {
             try file.text(key.rawValue, expected, name)
         }
@@ -190,8 +190,10 @@ extension DenseModel {
         // The optimizer's state has the layout of training, which can differ from that of the file.
         let savedCount = isLogistic ? network.inputs + 1 : network.parameterCount
         let padding = hasSparseRows && !network.hidden.isEmpty ? try SparseNetwork(network).padding : 0
-        let state = try OptimizerState.take(from: &others, parameters: savedCount, name: name)?
-            .rearranged { $0 + repeatElement(0, count: padding) }
+        let isPadded = isContinued && others.tensors["\(OptimizerState.key).0"]?.shape == [savedCount + padding]
+        let state = try OptimizerState.take(
+            from: &others, parameters: savedCount + (isPadded ? padding : 0), name: name)?
+            .rearranged { $0 + repeatElement(0, count: isPadded ? 0 : padding) }
         if let extra = others.tensors.keys.min() {
             throw InputError(
                 at: name, found: "an unknown tensor \(extra.debugDescription)", expected: "only tensors of this format")

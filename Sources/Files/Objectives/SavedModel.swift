@@ -21,13 +21,16 @@ package enum SavedModel: Sendable {
     }
 
     /// Reads a model from a file, a pipe or, for `-`, standard input. Throws if it has none of these formats.
-    package init(contentsOf path: String) throws(InputError) {
+    ///
+    /// `isContinued` also admits the optimizer's state of a sparse network as 0.10 saved it, with its padding.
+    package init(contentsOf path: String, isContinued: Bool = false) throws(InputError) {
         let file = try TextFile(path, expected: "a model in LIBLINEAR's or the safetensors format")
-        try self.init(parsing: file.contents { Self.isTensorFile($0) || Self.isText($0) }, path: path)
+        try self.init(
+            parsing: file.contents { Self.isTensorFile($0) || Self.isText($0) }, path: path, isContinued: isContinued)
     }
 
     /// Parses the bytes of a model's file, which a zero byte must follow.
-    package init(parsing bytes: consuming [UInt8], path: String) throws(InputError) {
+    package init(parsing bytes: consuming [UInt8], path: String, isContinued: Bool = false) throws(InputError) {
         let name = path == "-" ? "standard input" : path
         if Self.isTensorFile(bytes) {
             let file = try SafeTensors(parsing: bytes.dropLast(), name: name)
@@ -35,7 +38,8 @@ package enum SavedModel: Sendable {
             bytes = []
             self =
                 file.metadata["kind"] == RatingsModel.kind
-                ? .ratings(try RatingsModel(file, name: name)) : .dense(try DenseModel(file, name: name))
+                ? .ratings(try RatingsModel(file, name: name))
+                : .dense(try DenseModel(file, name: name, isContinued: isContinued))
             return
         }
         let text = try ModelText(bytes, name: path)

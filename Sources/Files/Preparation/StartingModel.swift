@@ -39,14 +39,17 @@ package struct StartingModel {
     /// How the model's training data were read.
     package var reading: ReadingRules { model.reading }
 
-    package init(_ path: String) throws(InputError) { try self.init(SavedModel(contentsOf: path), at: path) }
+    package init(_ path: String) throws(InputError) {
+        try self.init(SavedModel(contentsOf: path, isContinued: true), at: path)
+    }
 
     /// Reads the model at `path`. If its last run was adding a file and did not finish, returns the copy of the model
     /// from which that run began. Otherwise a second attempt would count a part of that file twice.
     package static func retrying(_ path: String) throws(InputError) -> StartingModel {
-        let model = try SavedModel(contentsOf: path)
+        let model = try SavedModel(contentsOf: path, isContinued: true)
         let copy = FinishedModel.path(beside: path)
-        guard let checksum = model.history?.unfinished?.start, let finished = try? SavedModel(contentsOf: copy),
+        guard let checksum = model.history?.unfinished?.start,
+            let finished = try? SavedModel(contentsOf: copy, isContinued: true),
             RunIdentity.checksum(of: finished.weights) == checksum
         else { return try StartingModel(model, at: path) }
         var start = try StartingModel(finished, at: copy)

@@ -62,7 +62,10 @@ struct ReleasedFilesTests {
 
     /// The model has had one epoch of Adam, and has a score for each of two classes.
     @Test(
-        arguments: [("two-classes", "log.csv", "--label clicked --objective softmax")], ["", "--objective logistic"])
+        arguments: [
+            ("two-classes", "log.csv", "--label clicked --objective softmax"),
+            ("sparse-adam", "binary.libsvm", "--sparse --hidden 3"),
+        ], ["", "--objective logistic"])
     func `an old model continues with its loss and its optimizer`(
         old: (name: String, rows: String, options: String), objective: String
     ) throws {

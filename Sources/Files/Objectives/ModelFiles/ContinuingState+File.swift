@@ -9,7 +9,7 @@ extension OptimizerState {
     static let prefix = "# optimizer "
     /// In a safetensors file, the metadata have the family and the steps under this key. The tensors have the names
     /// `optimizer-state.0` and `optimizer-state.1`.
-    private static let key = "optimizer-state"
+    static let key = "optimizer-state"
 
     private var familyAndSteps: String { "\(family.rawValue) \(steps)" }
 
