@@ -24,6 +24,17 @@ import Testing
         try expectPlainLoop(.squared, clock: "virtual", floor: floor)
     }
 
+    @Test func `unused features do not make a run diverge`() throws {
+        let narrow = try classificationRows(240)
+        let rows = (0..<240).map { (narrow.label(ofRow: $0), narrow.features(ofRow: $0).map { ($0.index, $0.value) }) }
+        let wide = try SparseDataset(featureCount: 50_000, rows: rows)
+        var options = TrainingOptions(try Algorithm(parsing: "one-bit-adam"))
+        (options.batchSize, options.epochs, options.stepSize) = (4, 3, StepSize(0.05))
+        let problem = LinearProblem(objective: LinearObjective(l2: 0.1), train: wide)
+        let losses = try trainingRun(problem, workers: 4, options).run().record.points.map(\.loss)
+        #expect(losses[losses.count - 1] < losses[0])
+    }
+
     private func expectPlainLoop(_ kind: PlainLinearModel.Kind, clock: String, floor: Double?) throws {
 
         let model = try PlainLinearModel(kind)
@@ -43,7 +54,7 @@ import Testing
                 mean = mean.plus(1.0 / 3, signs(of: own, &errors[n]))
             }
             adam.m = signs(of: mean, &errors[3])
-            let least = (floor ?? 0.1) * adam.roots.reduce(0, +) / Double(x.count)
+            let least = (floor ?? 0.1) * adam.roots.reduce(0, +) / Double(adam.roots.count { $0 > 0 })
             x = x.plus(-0.1, zip(adam.m, adam.roots).map { $0 / (max($1, least) + 0.001) })
         }
         let algorithm = "one-bit-adam:warm-up=0.5,epsilon=0.001" + (floor.map { ",floor=\($0)" } ?? "")

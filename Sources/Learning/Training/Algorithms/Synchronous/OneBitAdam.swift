@@ -24,7 +24,7 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
     ).with(
         rule: """
             after the warm-up: r = sqrt(v) is frozen; m = Q((1/N) sum_n Q(beta1 m + (1 - beta1) g_n(x))), with error \
-            feedback; x -= gamma m / (max(r, floor mean(r)) + epsilon)
+            feedback; x -= gamma m / (max(r, floor mean(positive r)) + epsilon)
             """
     ).with(
         safeguards: """
@@ -32,7 +32,7 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
             can make them diverge.
             """, Safeguard.shrunkVectors)
 
-    /// A lower limit for the frozen values of sqrt(v), as a share of their mean. Sign compression gives momentum even
+    /// A lower limit for the frozen values of sqrt(v), as a share of the mean of the positive ones. Sign compression gives momentum even
     /// to parameters that had no gradient during the warm-up. Without the limit, that momentum would be divided by
     /// epsilon alone, and these parameters would diverge.
     private let floorShare: Double
@@ -115,7 +115,9 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
             v[j] = (v[j] / biasCorrection).squareRoot()
             sum += Double(v[j])
         }
-        let least = Float(floorShare * sum / Double(v.count))
+        // Unused features must not pull the mean down.
+        let withGradient = (0..<v.count).count { v[$0] > 0 }
+        let least = Float(floorShare * sum / Double(max(1, withGradient)))
         for j in 0..<v.count { v[j] = max(v[j], least) + settings.epsilon }
     }
 
