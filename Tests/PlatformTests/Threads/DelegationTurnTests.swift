@@ -71,6 +71,16 @@ import Testing
         }
     }
 
+    @Test func `a server that leaves answers the open requests, and no other thread does`() {
+        var memory = Memory(posted: [0, 1, 1])
+        var turns = (0..<3).map { DelegationTurn(rank: $0, of: 3) }
+        turns[1].serveRest(&memory)
+        #expect(memory.served == [0, 0, 0])
+        turns[0].serveRest(&memory)
+        #expect(
+            memory.served == [0, 1, 1] && memory.posted == [0, 1, 1] && memory.holder == nil && memory.fault == nil)
+    }
+
     @Test(arguments: [[3, 3, 3], [1, 3, 2], [0, 2, 3]])
     func `each request is served once, and no thread depends on one that lacks the lock`(requests: [Int]) throws {
         var open = [State(left: requests)]

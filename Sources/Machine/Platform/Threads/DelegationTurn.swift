@@ -53,6 +53,14 @@
         self = turn
     }
 
+    /// If this thread is the server, answers the open requests without posting one. Call it before the thread stays
+    /// away. The others would otherwise wait until one of them takes over.
+    @inlinable package mutating func serveRest(_ memory: inout some DelegationMemory) {
+        guard isServer else { return }
+        phase = .locking
+        while !advance(&memory) {}
+    }
+
     /// Makes the next move. Returns true if the request has its answer, so that the next move posts a new one.
     @inlinable @inline(__always) package mutating func advance(_ memory: inout some DelegationMemory) -> Bool {
         switch phase {

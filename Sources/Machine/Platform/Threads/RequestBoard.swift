@@ -65,6 +65,10 @@ package final class RequestBoard: Sendable {
 
     /// How long the server waits for a thread whose turn it is. That keeps the order strict, as with a fair lock.
     @inlinable static var pausesForTurn: Int { 128 }
+    /// How long it waits for a thread's first request. That thread may still be waking up.
+    @inlinable static var pausesForStart: Int { 1 << 14 }
+    /// Marks the number of a thread's last request if the thread has left for a while.
+    @inlinable static var leftMark: UInt64 { 1 << 63 }
 
     @usableFromInline package var work: Work
     /// `group` is the size of a group, and `pauses` limits the wait for an answer.
@@ -96,6 +100,12 @@ package final class RequestBoard: Sendable {
         postedCount &+= 1
         // Releases the request, and the reads of the last answer: pairs with the acquire in `awaitRequest`.
         unsafe requestNumber(rank).pointee.store(postedCount, ordering: .releasing)
+    }
+
+    /// Tells the server not to wait for this thread until its next request. It must have no open one.
+    @inlinable package func leave() {
+        // Relaxed: the mark publishes nothing.
+        unsafe requestNumber(rank).pointee.store(postedCount | Self.leftMark, ordering: .relaxed)
     }
 
     @inlinable @inline(__always) package mutating func awaitAnswer() -> Bool {
@@ -133,9 +143,14 @@ package final class RequestBoard: Sendable {
             fetchRequests()
         }
         let client = unsafe clients + other
-        var pausesLeft = unsafe client.pointee.isAbsent || other == rank ? 0 : Self.pausesForTurn
-        // Acquires the request: pairs with the release in `post`.
-        while unsafe requestNumber(other).pointee.load(ordering: .acquiring) == client.pointee.servedCount {
+        let served = unsafe client.pointee.servedCount
+        let patience = served == 0 ? Self.pausesForStart : Self.pausesForTurn
+        var pausesLeft = unsafe client.pointee.isAbsent || other == rank ? 0 : patience
+        while true {
+            // Acquires the request: pairs with the release in `post`.
+            let number = unsafe requestNumber(other).pointee.load(ordering: .acquiring)
+            if number & ~Self.leftMark != served { break }
+            if number != served { return false }
             if pausesLeft == 0 {
                 unsafe client.pointee.isAbsent = true
                 return false

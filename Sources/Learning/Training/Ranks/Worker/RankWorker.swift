@@ -237,6 +237,9 @@ public final class RankWorker: @unchecked Sendable {
         return Steps(count: min(UInt64(count - 1), stepsUntilEnd), endVersion: pauses.next)
     }
 
+    /// Whether the next step at this `version` of the model ends a segment, so that the run may pause or end.
+    func endsSegment(at version: UInt64) -> Bool { version >= pauses.next }
+
     /// Begins the next of these steps at a `version` of the model. Returns false if none is left.
     @inline(__always) func take(from steps: inout Steps, at version: UInt64) -> Bool {
         guard steps.count > 0, version < steps.endVersion else { return false }

@@ -52,6 +52,7 @@ internal import Platform
 
     @inline(__always) mutating func nextStep() throws -> Bool {
         if _fastPath(worker.take(from: &grantedSteps, at: readVersion)) { return true }
+        if worker.endsSegment(at: readVersion) { lock.leave() }
         try window.report(pushes: unreported.pushes, byteCount: 4 * unreported.floats, version: readVersion)
         unreported = (0, 0)
         // After a gradient that was not finite, the other workers must stop, too.

@@ -21,6 +21,12 @@ protocol RowLock {
     /// Returns t, the number of earlier updates, and the prediction for the next row. Nil if the model takes no more
     /// updates. `waitStamp` is for `RankWorker.endWait`.
     mutating func apply(_ update: RowUpdate, waitStamp: UInt64) -> (t: UInt64, prediction: Float)?
+    /// Lets the other workers continue without this one, which may pause or end now. Default: does nothing.
+    mutating func leave()
+}
+
+extension RowLock {
+    mutating func leave() {}
 }
 
 /// The model, and the rule for its step sizes.
