@@ -144,6 +144,7 @@ extension VariantRequest {
         options.recordingCost =
             if isQuiet && given.json == nil { .never } else if given.measureCost == nil { .whereCheap } else { .always }
         options.keepsUpdateLog = given.updateLog != nil
+        options.attached.updateLogPath = given.updateLog.map(console.file)
         options.recordsOrder = given.recordOrder != nil
         options.keepsComputeTrace = given.computeTrace != nil
         options.keptEvents = keptEvents

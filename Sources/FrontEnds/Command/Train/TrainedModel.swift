@@ -1,6 +1,7 @@
 // Writes the result of a run to the files that the options name. The main thread uses this code.
 
 import CommandOptions
+import Glibc
 import Measurement
 import Messaging
 import Objectives
@@ -42,7 +43,7 @@ struct TrainedModel {
             },
             { try ifGiven(names.recordOrder) { path, _ in try result.order?.write(to: path) } },
             { try ifGiven(names.stalenessOut) { path, _ in try StalenessFile.write(record.staleness, to: path) } },
-            { try ifGiven(names.updateLog) { try AtomicFile.write(result.updateLogText, to: $0, option: $1) } },
+            { try ifGiven(names.updateLog) { path, _ in try writeUpdateLog(to: path, output) } },
             {
                 let settings = record.settings
                 try result.timeline.map { try output.write($0, title: settings.algorithm, workers: settings.workers) }
@@ -66,6 +67,13 @@ struct TrainedModel {
         let kept = OutputPlan.isReplaceable(path) ? try FinishedModel.keep(path) : nil
         try rows.unfinished.write(result.parameters, to: path, option: option)
         if let kept { output.note("the model in \(path) is unfinished; the last finished one is kept in \(kept)") }
+    }
+
+    private func writeUpdateLog(to path: String, _ output: OutputPlan) throws {
+        if record.status == .diverged, OutputPlan.isReplaceable(path), unsafe access(path, F_OK) == 0 {
+            return output.note("\(Options.files.updateLog) \(path) is kept as it was, because the run diverged")
+        }
+        try result.updateLogFile?.commit()
     }
 
     private func writeComputeTrace(to path: String, _ output: OutputPlan) throws {

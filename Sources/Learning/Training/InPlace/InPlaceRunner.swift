@@ -134,6 +134,9 @@ final class InPlaceRunner: Runner {
         self.run = run
         if run.plan.options.keepsUpdateLog { try RowStepTrainer.checkUpdateLog(run) }
         trainer = try algorithm.makeTrainer(for: run)
+        if let path = run.plan.options.updateLogPath {
+            trainer.logUpdates(to: UpdateLogFile(path: path, hasChunks: false))
+        }
         try MemoryCount.add(WorkerTeam.threadBytes, times: run.team.count)
         // The initial parameters, and later the result, are an array of floats. It needs address space next to `model`
         // and `kept`.

@@ -32,6 +32,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     var sampler: StalenessSampler?
     /// The copies that workers update instead of the model; nil if they update the model itself.
     private(set) var copies: (any ModelCopies)?
+    /// Gets the updates after each stretch; nil unless this trainer makes the run itself, and that writes a log.
+    private(set) var logFile: UpdateLogFile?
     var stepSizeOverride: ResolvedStepSize?
     private(set) var settlingSeconds = 0.0
     private var stalenessOverTime = StalenessOverTime()
@@ -204,6 +206,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
             seconds += stretchSeconds
             sampler?.mergeLogs(workers, team: team, updates: updates - updatesBefore, seconds: stretchSeconds)
             order?.append(workers.compactMap(\.probe))
+            writeUpdateLog(after: updatesBefore)
         }
         if let parts = sampler?.parts(workers) {
             let sumOfTau = UInt64((parts.total.meanUpdates * Double(updates)).rounded())
@@ -255,6 +258,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         algorithm!.run(worker, blocks: blocks, stepSize: stepSize, on: worker.step)
     }
 
+    func logUpdates(to file: UpdateLogFile) { logFile = file }
+
     func complete(_ result: inout RunnerResult, seconds: Double, status: RunStatus) throws(InputError) {
         result.workers = workers.count
         result.placement.cpus = Array(result.placement.cpus.prefix(workers.count))
@@ -263,7 +268,9 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         activities?.complete(&result)
         sampler?.finish(workers, team: run.team)
         result.staleness = stalenessSummary
-        if run.plan.options.keepsUpdateLog { result.updateLog = updateLog }
+        if run.plan.options.keepsUpdateLog && logFile == nil { result.updateLog = updateLog }
+        // The passes that follow are not a part of the run.
+        result.updateLogFile = logFile.take()
         let endedNormally = status != .diverged && status != .interrupted
         if copies == nil, endedNormally, seconds > 0 {
             result.staleness.measurementCost = try recordingCost(

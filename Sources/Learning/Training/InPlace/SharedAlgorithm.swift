@@ -41,6 +41,8 @@ protocol SharedTrainer: AnyObject {
     /// Initialises the buffers, once the run is known to fit into memory. The initialiser only reserves them. Default:
     /// does nothing.
     func fill() throws(InputError)
+    /// Makes the trainer write its updates to `file`. Default: does nothing, because the algorithm refuses a log.
+    func logUpdates(to file: UpdateLogFile)
     /// The largest number of segments per epoch.
     var mostSegments: Int { get }
     /// Updates so far; while workers run, this may lag slightly behind.
@@ -66,6 +68,7 @@ protocol SharedTrainer: AnyObject {
 }
 
 extension SharedTrainer {
+    func logUpdates(to file: UpdateLogFile) {}
     var stepSizeOverride: ResolvedStepSize? { nil }
     var settlingSeconds: Double { 0 }
     func fill() {}

@@ -15,6 +15,8 @@ public struct TrainingResult: Sendable {
     public let parameters: [Float]
     /// One entry per update, in no particular order, if a log was requested and the algorithm keeps one.
     public let updateLog: [UpdateLogEntry]
+    /// The log, if it went to a file instead. The caller must commit it.
+    package let updateLogFile: UpdateLogFile?
     /// The order of the updates, if it was requested.
     public let order: RecordedOrder?
     /// The seconds of each minibatch computation, by worker, if they were requested; see `ComputeTrace`.
@@ -293,7 +295,8 @@ public final class TrainingRun {
         }
         record.estimatedMemoryBytes = estimatedMemoryBytes
         return TrainingResult(
-            record: record, parameters: result.parameters, updateLog: result.updateLog, order: result.order,
+            record: record, parameters: result.parameters, updateLog: result.updateLog,
+            updateLogFile: result.updateLogFile, order: result.order,
             computeTrace: result.computeTrace, timeline: result.timeline)
     }
 

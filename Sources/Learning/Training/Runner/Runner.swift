@@ -137,6 +137,7 @@ struct RunnerResult {
     /// Metrics that are specific to the algorithm.
     var figures: [AlgorithmFigure] = []
     var updateLog: [UpdateLogEntry]
+    var updateLogFile: UpdateLogFile? = nil
     /// The order of the updates, if it was requested.
     var order: RecordedOrder? = nil
     /// The seconds of each computation, by worker, if they were requested.

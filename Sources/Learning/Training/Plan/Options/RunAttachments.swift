@@ -58,8 +58,15 @@ package struct RunAttachments: Sendable {
     package var rowGroups: RowGroups?
     /// The training rows of each process, if each has a file of its own.
     package var files: [ProblemSummary.Rows]?
+    /// The file that gets the log of `keepsUpdateLog` during the run. The result then has no entries.
+    package var updateLogPath: String?
     /// Whether nothing but this run reads the rows. A process may then free the rows of other processes.
     package var isOnlyRun = false
+}
+
+extension TrainingOptions {
+    /// The file that gets the update log; nil if the run keeps no log, or returns its entries.
+    var updateLogPath: String? { keepsUpdateLog ? attached.updateLogPath : nil }
 }
 
 /// The models that the workers use in a control run of `RunExplainer`. All their pages are touched before timing

@@ -105,18 +105,23 @@ struct MemoryBudget {
         var logs = MemoryEstimate()
         let stepsAreUpdates = plan.steps.areUpdates
         let entryBytes = MemoryLayout<UpdateLogEntry>.stride
+        let entriesPerUpdate = max(1, plan.chunks.count) * plan.steps.gradients
+        let returnsLog = plan.recording.returnsLog
         if let order = options.replay {
             // The indices of each worker's updates: 8 bytes each, and half as much again as spare capacity.
-            logs.add(12 + (options.keepsUpdateLog ? entryBytes : 0), times: order.updates.count)
-        } else if stepsAreUpdates && (options.keepsUpdateLog || options.recordsOrder) {
-            let windows = max(1, plan.chunks.count)
-            let entries = updates.multiplied(by: windows * plan.steps.gradients)
+            logs.add(12 + (returnsLog ? entryBytes : 0), times: order.updates.count)
+        } else if stepsAreUpdates && plan.recording.keepsLog {
+            let entries = updates.multiplied(by: entriesPerUpdate)
             // The log exists three times: split by worker, merged, and sorted. The spare capacity of growing arrays
             // adds half a copy.
             logs.add(entryBytes * 7 / 2, times: entries)
             // A recorded order has one `Update` of 24 bytes for each entry.
             if options.recordsOrder { logs.add(24, times: entries) }
-            if options.keepsUpdateLog { logs.add(entryBytes + 24, times: entries) }
+        }
+        if plan.recording.logPath != nil {
+            let pausesInEachEpoch = plan.pauses.isAtEverySegment || options.isEvaluated(afterSegments: 1)
+            let betweenPauses = pausesInEachEpoch ? min(updates, plan.steps.perEpoch) : updates
+            logs.add(UpdateLogFile.bytesPerUpdate, times: betweenPauses.multiplied(by: entriesPerUpdate))
         }
         if options.keepsComputeTrace {
             let gradients =

@@ -26,6 +26,8 @@ struct RankRecording: Sendable {
     let keepsLog: Bool
     let returnsLog: Bool
     let returnsOrder: Bool
+    /// The file that gets the versions of the updates in each pause; nil if there is none.
+    let logPath: String?
     /// Whether the ranks list their dropped minibatches, so that a twin can skip them. A twin repeats the run on one
     /// thread, without staleness.
     let listsDropped: Bool
@@ -62,7 +64,8 @@ struct RankRecording: Sendable {
         countsSleep = samplesLockWaits && !hasMutex
         workers = run.workers
         hasModelledTimes = clock.kind.isModel
-        returnsLog = options.keepsUpdateLog
+        logPath = options.updateLogPath
+        returnsLog = options.keepsUpdateLog && logPath == nil
         returnsOrder = options.recordsOrder
         keepsLog = returnsLog || returnsOrder
         let hasTwin = options.attached.appliedOrder != nil
@@ -74,7 +77,7 @@ struct RankRecording: Sendable {
         discardsSteps = clock.kind.isModel && !clock.kind.isVirtual && !steps.areUpdates
         // Among the serial algorithms, `delayed-sgd` makes gradients stale on purpose.
         isAlone = run.workers == 1 && !facts.isSerial && !delaysOwnGradients
-        hasCauses = !facts.evaluates.isMean && !delaysOwnGradients && !facts.isSerial
+        hasCauses = (!facts.evaluates.isMean || steps.areUpdates) && !delaysOwnGradients && !facts.isSerial
         // Each gradient of an update is recorded. `segmentLength` rounds down, so a segment can have one step more.
         let stepsBetweenPauses = steps.segmentLength(perEpoch: max(1, options.evaluationsPerEpoch)) + 1
         let overflowCap = 1 << 40

@@ -10,6 +10,7 @@ final class RankRecorder {
     private let group: any RankGroup
     private let staleness: StalenessTally
     private let partitions: PartitionSpread?
+    private let logFile: UpdateLogFile?
     /// The number of steps at the end of each segment so far.
     private var segmentEnds: [UInt64] = []
 
@@ -17,6 +18,8 @@ final class RankRecorder {
         self.group = group
         exchange = ExchangeTally(group: group)
         staleness = StalenessTally(group.local)
+        let plan = group.local.plan
+        logFile = plan.recording.logPath.map { UpdateLogFile(path: $0, hasChunks: plan.chunks.count > 1) }
         partitions = try PartitionSpread(group.local)
     }
 
@@ -25,6 +28,21 @@ final class RankRecorder {
     func endSegment(updates: UInt64, hasSteps: Bool) {
         segmentEnds.append(updates)
         if hasSteps { staleness.note(updates: updates) }
+        // Later versions wait: their update may lack some gradients, or some parts of the model.
+        writeUpdateLog { _, unwritten in unwritten.prefix { $0.write < updates }.count }
+    }
+
+    /// Moves the first `count` of the unwritten updates of each worker and window to the log file.
+    private func writeUpdateLog(count: (RankWorker, _ unwritten: [UpdateLogFile.Versions]) -> Int) {
+        guard let logFile else { return }
+        let parts = group.local.workers.flatMap { worker in
+            worker.observers.enumerated().map {
+                (rank: worker.rank, chunk: $0, of: $1, count: count(worker, $1.unwritten))
+            }
+        }
+        logFile.append(
+            parts.map { UpdateLogFile.Updates(worker: $0.rank, chunk: $0.chunk, $0.of.unwritten.prefix($0.count)) })
+        for part in parts { part.of.unwritten.removeFirst(part.count) }
     }
 
     /// The part of the result that is known in every pause. `kept` is the model that the run returns, and `own` has the
@@ -73,8 +91,12 @@ final class RankRecorder {
         // Skip these evaluations if the run diverged, or after a signal, when the user wants it to end quickly.
         if hasEndedNormally { result.workerLosses = try losses(of: own?.present ?? []) }
         result.evaluationSeconds = Double(monotonicNanoseconds() - evaluationStart) / 1e9
+        // Both logs exclude gradients that were collected for an unfinished update.
+        writeUpdateLog { worker, unwritten in
+            max(0, unwritten.count - Int(worker.recorder.collected(at: state.updates)))
+        }
+        result.updateLogFile = logFile
         if plan.recording.returnsLog {
-            // Exclude gradients that were collected for an unfinished update.
             result.updateLog = workers.flatMap { $0.log.dropLast(Int($0.recorder.collected(at: state.updates))) }
         }
         if plan.recording.returnsOrder, let server = plan.gradientServer {

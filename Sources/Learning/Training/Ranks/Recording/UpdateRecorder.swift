@@ -41,6 +41,7 @@ final class UpdateRecorder: @unchecked Sendable {
     /// Whether the times of updates are recorded.
     let recordsTimes: Bool
     private let keepsLog: Bool
+    private let hasLogFile: Bool
     private let keepsEvents: Bool
     /// Whether steps are discarded if their modelled delay was cut short.
     private let discardsSteps: Bool
@@ -63,13 +64,14 @@ final class UpdateRecorder: @unchecked Sendable {
         recordsStaleness = recording.isOn
         detectsInterruptions = recording.detectsInterruptions
         keepsLog = recording.keepsLog
+        hasLogFile = recording.logPath != nil
         droppedMinibatches = recording.listsDropped ? [] : nil
         // Stagger the workers' first samples, so that even a short run has some.
         let updatesBetweenRanks = 37
         let firstWaitSample = 1 + (LockWaits.period / 2 + updatesBetweenRanks * rank) % LockWaits.period
         updatesUntilWaitSample = recording.samplesLockWaits ? firstWaitSample : .max
         keepsEvents = recording.keptEvents > 0
-        recordsTimes = recording.hasModelledTimes || keepsLog
+        recordsTimes = recording.hasModelledTimes || keepsLog || hasLogFile
         let traceCapacity = isServer ? 0 : recording.traceCapacity
         var observers: [WindowObserver] = []
         for _ in 0..<max(1, windows) {
@@ -162,6 +164,7 @@ final class UpdateRecorder: @unchecked Sendable {
     ) {
         observers[chunk].note(secondsInFlight: seconds - readSeconds)
         if keepsEvents && chunk == observers.count - 1 { run.note(staleness: t - read) }
+        if hasLogFile { observers[chunk].unwritten.append((read, t)) }
         if !keepsLog { return }
         observers[chunk].log.append(
             UpdateLogEntry(
@@ -196,7 +199,7 @@ final class UpdateRecorder: @unchecked Sendable {
 
     // MARK: Other processes
 
-    /// Adds everything recorded so far to a message for another process. The traces are cleared, because the receiver
+    /// Adds everything recorded so far to a message for another process. The traces and the unwritten updates are cleared, because the receiver
     /// appends them to the earlier ones.
     func addCounts(to message: inout ControlMessage, withLog: Bool) {
         message.add((dropped, collected, interrupted.counts))
@@ -207,6 +210,8 @@ final class UpdateRecorder: @unchecked Sendable {
             message.add(all: observer.staleness.contents)
             message.add(all: observer.trace?.drain() ?? [])
             message.add(all: withLog ? observer.log : [])
+            message.add(all: observer.unwritten)
+            observer.unwritten = []
         }
     }
 
@@ -221,6 +226,7 @@ final class UpdateRecorder: @unchecked Sendable {
             let entries = message.takeAll(UInt64.self)
             observer.trace?.append(drained: entries)
             observer.log = message.takeAll()
+            observer.unwritten += message.takeAll()
         }
     }
 }

@@ -14,6 +14,8 @@ final class WindowObserver: @unchecked Sendable {
 
     /// One entry for each update, if the run keeps a log.
     var log: [UpdateLogEntry] = []
+    /// The updates that are not in the run's log file yet.
+    var unwritten: [UpdateLogFile.Versions] = []
 
     /// On a modelled clock: the sum of the times from each read to its update.
     private(set) var secondsInFlight = 0.0
