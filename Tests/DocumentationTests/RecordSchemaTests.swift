@@ -53,7 +53,6 @@ import Training
         let lossTables: [LossTable]?
         let delaysOfRepeats: [[UInt64]]?
         let unfinished: String?
-        let delayUnit: String?
         let traits: [String]?
         let cacheLines: RunRecord.CacheLines?
     }
@@ -105,7 +104,7 @@ import Training
     /// Algorithms that report figures of their own on their messages.
     private static let exchanging = [
         "choco-sgd --network links", "gradient-coding", "push-sum --faults loss:0.1", "ec-sgd",
-        "gradient-coding:approximate=yes", "backup-workers",
+        "gradient-coding:approximate=yes", "backup-workers", "ad-psgd",
         "local-sgd:period=adaptive", "delayed-sgd:probes=1",
     ].map { $0 + " --clock virtual --compute 1ms" }
 

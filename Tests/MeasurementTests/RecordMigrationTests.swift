@@ -43,6 +43,13 @@ import Testing
         #expect(run.staleness.counts == (replicas == 1 ? .staleness : .mergeDelay))
     }
 
+    @Test func `the old counts of gossip are not tau`() throws {
+        let pairs = try migrated { $0["delayUnit"] = "averagings of a worker's own model" }
+        #expect(pairs.staleness.counts == .averagings && pairs.staleness.all.mean == 4.62)
+        #expect(
+            try migrated { set("settings", "algorithm", to: "push-sum", in: &$0) }.staleness.counts == .neighbourAge)
+    }
+
     @Test(arguments: [[0, 0], [0, 1]]) func `workers on one CPU took turns`(cpus: [Int]) throws {
         let run = try migrated { run in
             run["exchange"] = nil

@@ -26,7 +26,7 @@ import Testing
                 "algorithm=\"asgd\"", "concurrencyStandardErrorUpdates=0.12", "concurrencyUpdates=3.41", "count=1000",
                 "counts=\"staleness\"", "interruptionStandardErrorUpdates=0.35", "interruptionUpdates=1.21", "max=55",
                 "mean=4.62", "p50=3", "p90=8", "p99=21", "rank=", "seed=77", "standardErrorUpdates=0.37",
-                "unit=\"iterations of a neighbour\"", "workers=2",
+                "unit=\"updates\"", "workers=2",
             ])
     }
 

@@ -276,7 +276,7 @@ package final class Fabric: Sendable {
     /// The number of updates that ranks have counted with `Communicator.countUpdate`.
     package var updates: UInt64 { updateCount.value.load(ordering: .relaxed) }
 
-    // Relaxed: the count is read in a pause or after the run, and both synchronise with every rank.
+    // Relaxed: the count publishes nothing. Pauses and the end of the run synchronise with every rank.
     func countUpdate() -> UInt64 { updateCount.value.wrappingAdd(1, ordering: .relaxed).oldValue }
 
     /// The update counts of a window. Call this in a pause or after the run.

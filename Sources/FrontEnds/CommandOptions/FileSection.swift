@@ -22,7 +22,7 @@ package final class FileSection: OptionSection {
 
     package let updateLog = file(
         .updateLog,
-        "For hogwild, asgd and similar algorithms: write the worker, version read and version written of each update as CSV.",
+        "For hogwild, asgd, ad-psgd and similar algorithms: write the worker, version read and version written of each update as CSV.",
         [.train],
         OptionTraits(rare: true))
 

@@ -25,6 +25,29 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         /// Merge delay: the number of updates that other replicas of the model had made, and that a replica had not
         /// merged yet. This is not the same as tau.
         case mergeDelay = "merge-delay"
+        /// The number of iterations by which a neighbour's model was behind when a worker mixed it in.
+        case neighbourAge = "neighbour-age"
+        /// How often others averaged with a worker's model between its read and its step. Only records of `ad-psgd`
+        /// from before 0.11 have this in place of tau.
+        case averagings
+
+        /// What tables call this count.
+        package var name: String {
+            switch self {
+            case .staleness: "staleness"
+            case .mergeDelay: "merge delay"
+            case .neighbourAge: "neighbour age"
+            case .averagings: "missed averagings"
+            }
+        }
+
+        package var unit: String {
+            switch self {
+            case .staleness, .mergeDelay: "updates"
+            case .neighbourAge: "iterations of a neighbour"
+            case .averagings: "averagings of a worker's own model"
+            }
+        }
     }
 
     /// Mean, percentiles and maximum of one distribution. If nothing was recorded, they are 0, and null in JSON.

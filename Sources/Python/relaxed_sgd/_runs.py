@@ -29,6 +29,12 @@ if TYPE_CHECKING:
 
 # The columns of a study's table that the frame of its runs repeats.
 _OF_STUDY = "speedUp", "pricePercent", "stalenessCostPercent", "rowsNeeded", "sooner"
+# The columns of the counts that are not tau, by the record's key `counts`.
+_NAMES_OF_COUNTS = {
+    "merge-delay": "mergeDelay",
+    "neighbour-age": "neighbourAge",
+    "averagings": "missedAveragings",
+}
 
 
 class Run:
@@ -176,15 +182,7 @@ class Run:
         tau = self.record.get("staleness") or {}
         tau = {} if tau.get("method") == "off" else tau
         values = {key: tau.get(key) for key in ("mean", "p50", "p99", "max")}
-        if tau.get("counts") == "merge-delay":
-            return {"mergeDelay": values}
-        return {"staleness": values, "tauUnit": self._tau_unit()}
-
-    def _tau_unit(self) -> str | None:
-        """What tau counts. None if it counts updates."""
-        has_neighbours = (self.record.get("staleness") or {}).get("perNeighbour")
-        usual = "iterations of a neighbour" if has_neighbours else None
-        return self.record.get("delayUnit") or usual
+        return {_NAMES_OF_COUNTS.get(tau.get("counts", ""), "staleness"): values}
 
 
 def _contains(text: str, note: str) -> bool:
@@ -334,8 +332,8 @@ class Runs(Sequence[Run]):
         """A row for each run. A run that has diverged has no loss and no accuracy.
 
         Columns have the names of the record's keys, and `run` is the index of the run.
-        If tau does not count updates, `tauUnit` says what it counts. The merge delay of
-        replicas is not tau, and has its own columns. A run of `staleness` also
+        Counts that are not tau have their own columns, such as `mergeDelay` for
+        replicas and `neighbourAge` for gossip with old models. A run of `staleness` also
         has `speedUp`, `rowsNeeded`, `sooner`, `pricePercent` and `stalenessCostPercent`
         from its study's table.
 
@@ -407,7 +405,6 @@ class Runs(Sequence[Run]):
         summaries = _comparison.summaries([run.record for run in self._runs])
         if not summaries:
             raise ValueError("summary needs several seeds")
-        units = {run.algorithm: run._tau_unit() for run in self._runs}
         rows = []
         for summary in summaries:
             row = {
@@ -417,7 +414,6 @@ class Runs(Sequence[Run]):
                 "runs": len(summary["seeds"]),
                 "diverged": summary["endings"].get("diverged", 0),
                 "interrupted": summary.get("interruptedRuns") or 0,
-                "tauUnit": units.get(summary["algorithm"]),
             }
             for key, figure in summary["columns"].items():
                 for name, statistic in (

@@ -26,6 +26,10 @@ struct MethodRevision: Sendable {
         MethodRevision(name: "dropped gradients", number: 2) { run, _ in
             run.options.algorithm.facts.hasSetting("take")
         },
+        MethodRevision(name: "tau of gossip", number: 2) { run, _ in run.options.algorithm.facts.hasTauOfGossip },
+        MethodRevision(name: "the floor of one-bit-adam", number: 2) { run, _ in
+            run.options.algorithm.facts.hasSetting("floor")
+        },
         MethodRevision(name: "robust rules in federated rounds", number: 2) { run, needs in
             needs.isFederated && run.options.exchange.attack != nil && run.options.exchange.aggregate != nil
         },

@@ -39,7 +39,7 @@ import Training
         let outcome = try workspace.relaxed(
             "staleness rows --algorithm ad-psgd --workers 4,15 --order shuffled --clock virtual --compute 1ms "
                 + "--epochs 1 --seeds 2")
-        #expect(outcome.output.contains("; batch size 10;") && outcome.output.contains("For ad-psgd, tau counts"))
+        #expect(outcome.output.contains("; batch size 10;"))
     }
 
     @Test func `theory fits its batch size to the rows of a worker`() throws {

@@ -175,13 +175,16 @@ import Testing
             try [192, 193].map { try workspace.relaxed("\(line) \($0)").errors.contains("outnumber") } == [false, true])
     }
 
-    @Test(arguments: ["staleness", "train"]) func `delays in another unit are labelled`(verb: String) throws {
-        let line =
-            "\(verb) data --algorithm asgd,ad-psgd --workers 4 --epochs 1 --batch-size 1 \(virtual) --json record"
-        #expect(try workspace.relaxed(line).output.ranges(of: "tau counts").count == 1)
+    @Test func `the age of a neighbour's model is on no axis and in no column of tau`() throws {
+        let job = "train data --workers 4 --epochs 1 --batch-size 1 --step-size 0.01 \(virtual)"
+        let output = try workspace.relaxed("\(job) --algorithm push-sum,local-sgd --faults loss:0.25 --json record")
+            .output
+        #expect(output.contains("push-sum: neighbour age"))
+        let runs = try StoredRun.all(in: workspace.text("record"))
+        #expect(runs.map { $0.text("staleness.counts") } == ["neighbour-age", "staleness"])
         _ = try workspace.relaxed("report record --figure staleness --out tau.csv")
-        let labelled = try workspace.text("tau.csv").split(separator: "\n").filter { $0.contains("(in ") }
-        #expect(!labelled.isEmpty && labelled.allSatisfy { $0.hasPrefix("\"ad-psgd") })
+        let table = try workspace.text("tau.csv")
+        #expect(table.contains("local-sgd") && !table.contains("push-sum"))
     }
 
     @Test(arguments: [

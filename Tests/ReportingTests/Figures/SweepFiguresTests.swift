@@ -90,8 +90,7 @@ import Testing
         ]
         for (name, value) in expected {
             let figure = try report.figure(named: name + "-by-latency", at: "--figure")
-            let unit = name == "staleness" ? " (in iterations of a neighbour)" : ""
-            #expect(figure.x.label == "latency (s)" && figure.curves.map(\.label) == ["asgd sign" + unit])
+            #expect(figure.x.label == "latency (s)" && figure.curves.map(\.label) == ["asgd sign"])
             #expect(
                 figure.curves[0].points.map(\.x) == [50e-6, 5e-3] && figure.curves[0].points[0].y == value, "\(name)")
         }

@@ -22,6 +22,10 @@ extension Communicator {
         return t
     }
 
+    /// The number of updates that all ranks have counted so far. Nil across processes, where asking would take another
+    /// round trip, and so change the run.
+    package var countedUpdates: UInt64? { processes == nil ? fabric.updates : nil }
+
     func noteRead() {
         if isModel { lastReadSeconds = transport.now }
     }

@@ -97,8 +97,8 @@ private struct StoredRun: Decodable {
 
     init(from decoder: any Decoder) throws {
         var delays = try Stored(from: decoder).delays
-        // A histogram of merge delays is not one of tau. In an old record, only the decoder of `RunRecord` can tell.
-        if (try? RunRecord(from: decoder))?.staleness.counts == .mergeDelay { delays?.histogram = [] }
+        // In an old record, only the decoder of `RunRecord` can tell whether the histogram is one of tau.
+        if let run = try? RunRecord(from: decoder), run.staleness.counts != .staleness { delays?.histogram = [] }
         self.delays = delays
     }
 }
@@ -118,7 +118,7 @@ private final class Stored: Decodable {
         let run = settings ?? self
         let summary = staleness ?? self
         guard let histogram = summary.histogram, histogram.allSatisfy({ $0.count == 2 }) else { return nil }
-        let isTau = summary.counts != .mergeDelay
+        let isTau = (summary.counts ?? .staleness) == .staleness
         let otherSettings = (varied ?? [:]).filter { !["workers", "algorithm"].contains($0.key) }
         let suffix = otherSettings.map { name, value in ", \(name) \(value)" }.sorted().joined()
         let label = run.algorithm.map { StoredDelays.label($0, "\(run.workers ?? 1)") + suffix } ?? ""

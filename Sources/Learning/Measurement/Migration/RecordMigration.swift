@@ -11,6 +11,7 @@ package enum RecordMigration {
     static func migrate(_ run: inout RunRecord) {
         inferTraits(of: &run)
         markMergeDelay(of: &run)
+        markCountsOfGossip(of: &run)
         markSharedCores(of: &run)
         markSampledPoints(of: &run)
         fillBytesSent(of: &run)
@@ -54,6 +55,16 @@ package enum RecordMigration {
         struct Layout: Codable { let replicas: Int? }
         let layout: Layout? = run.figures["layout"]
         if let replicas = layout?.replicas, replicas > 1 { run.staleness.counts = .mergeDelay }
+    }
+
+    /// Until 0.10, `ad-psgd` and `push-sum` stored their own counts as staleness.
+    private static func markCountsOfGossip(of run: inout RunRecord) {
+        if run.figures["delayUnit"] as String? != nil {
+            run.figures["delayUnit"] = String?.none  // Removes the key.
+            run.staleness.counts = .averagings
+        } else if run.staleness.perNeighbour != nil, SettingTree(parsing: run.settings.algorithm).name == "push-sum" {
+            run.staleness.counts = .neighbourAge
+        }
     }
 
     /// Before `takesTurns`, only the CPUs of the workers showed that they shared cores.

@@ -20,11 +20,13 @@ extension RunRecord {
         return (algorithm + values.sorted { $0.key < $1.key }.map { ", \($0) \($1)" }.joined()).printable
     }
 
-    /// What to append to the run's name beside its tau; empty if tau counts updates.
-    var delayLabel: String { delayUnit.map { " (in \($0))" } ?? "" }
-
-    /// A remark for tables with a column of tau; nil if this run's tau counts updates, or was not measured.
-    var remarkOnDelayUnit: String? { staleness.countsTau ? delayUnit.map { "its tau counts \($0)" } : nil }
+    /// The mean and the maximum of a gossip algorithm's own count; nil if the run counted something else.
+    var remarkOnCountOfGossip: String? {
+        let all = staleness.all
+        guard [.neighbourAge, .averagings].contains(staleness.counts), all.count > 0 else { return nil }
+        return "\(staleness.counts.name) \(Quantity.number(all.mean)) on average, at most \(Quantity.grouped(all.max)) "
+            + "(in \(staleness.counts.unit)); tau was not counted"
+    }
 
     /// Whether the run was to stop at a loss or an accuracy.
     var hasTarget: Bool { settings.targetLoss != nil || targetAccuracy != nil }

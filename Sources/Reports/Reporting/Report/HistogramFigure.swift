@@ -86,7 +86,7 @@ extension ReportFigures {
                 // If both histograms of a panel have the same hue, distinguish them by dash and shade.
                 let variant = series.count == 2 && hues[0] == hues[1] ? entry.seriesIndex : 0
                 let look = CurveLook(color: hues[entry.seriesIndex], dash: variant, shade: variant)
-                var drawn = bins.curves(of: name + run.delayLabel, shares, fitted: fitted, run.staleness, look)
+                var drawn = bins.curves(of: name, shares, fitted: fitted, run.staleness, look)
                 for index in drawn.indices { drawn[index].panel = heading }
                 let isAmbiguous = panelEntries.count { $0.run.settings.algorithmName == run.settings.algorithmName } > 1
                 let subject: String? =
@@ -143,8 +143,7 @@ extension ReportFigures {
         guard group.workers > 1, let speed = group.mean(\.updatesPerSecond)?.mean, speed > 0 else { return [] }
         let shareOfOthers = Double(group.workers - 1) / Double(group.workers)
         let age = group.mean { run in
-            run.staleness.meanSecondsUnderWay
-                ?? (run.delayUnit == nil ? run.staleness.all.mean / (shareOfOthers * run.updatesPerSecond) : nil)
+            run.staleness.meanSecondsUnderWay ?? run.staleness.all.mean / (shareOfOthers * run.updatesPerSecond)
         }?.mean
         let text = age.map { $0 < 1e-3 ? Quantity.plain($0 * 1e6, digits: 2) + " µs" : Quantity.seconds($0) }
         return ["\(Quantity.count(speed)) updates/s"] + (text.map { ["age \($0)"] } ?? [])

@@ -96,8 +96,10 @@ extension ReportFigures {
         }
         // Skip the notes that are warnings, because `warnings` already includes them.
         let notes = groups.flatMap { $0.runs[0].notes }.filter { !$0.isWarning }.map(\.description).distinct
-        let units = groups.compactMap { group in group.runs[0].remarkOnDelayUnit.map { "\(group.algorithm): \($0)" } }
-        return list(warnings, "warnings") + list(notes + units.distinct, "notes")
+        let counts = groups.compactMap { group in
+            group.runs[0].remarkOnCountOfGossip.map { "\(group.algorithm): \($0)" }
+        }
+        return list(warnings, "warnings") + list(notes + counts.distinct, "notes")
     }
 
     /// A figure with its caption, as HTML.

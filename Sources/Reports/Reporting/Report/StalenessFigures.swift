@@ -68,8 +68,7 @@ extension ReportFigures {
             points.append(Figure.Point(Double(group.workers), tau.mean, error: error))
         }
         if points.isEmpty { return nil }
-        let unit = sorted.last?.runs[0].delayLabel ?? ""
-        var curve = series[0].seriesCurve(points, label: series[0].algorithm + unit + (tookTurns ? turnsLabel : ""))
+        var curve = series[0].seriesCurve(points, label: series[0].algorithm + (tookTurns ? turnsLabel : ""))
         if tookTurns { curve.dash += 1 }
         curve.hasErrorBars = true
         return curve
@@ -81,8 +80,7 @@ extension ReportFigures {
         let algorithms = groups.map(\.algorithm)
         func order(_ group: RunGroup) -> (Int, Int) { (group.workers, algorithms.firstIndex(of: group.algorithm) ?? 0) }
         let curves = groups.sorted { order($0) < order($1) }.map { group in
-            let label = group.algorithm + group.runs[0].delayLabel
-            var curve = group.seriesCurve(Self.tail(group.runs), style: .steps, label: label)
+            var curve = group.seriesCurve(Self.tail(group.runs), style: .steps, label: group.algorithm)
             curve.panel = Self.panel(of: group)
             return curve
         }
@@ -177,7 +175,7 @@ extension ReportFigures {
             let look = CurveLook(color: Figure.Curve.color(ofSeries: countIndex), dash: countIndex % 5)
             var curve = look.curve(
                 "N = \(group.workers)", points + [Figure.Point(axisEnd, points.last?.y ?? 0)], style: .steps)
-            curve.panel = group.algorithm + group.runs[0].delayLabel
+            curve.panel = group.algorithm
             curves.append(curve)
         }
         let simulated = drawn.allSatisfy { $0.group.runs.allSatisfy(\.isSimulated) } ? "simulated " : ""
@@ -205,14 +203,14 @@ extension ReportFigures {
     private static func distribution(of group: RunGroup) -> Figure.Curve? {
         let points = distribution(group.runs.map(\.staleness.all))
         guard !points.isEmpty, let mean = group.mean(\.staleness.all.mean)?.mean else { return nil }
-        let label = "\(group.label): mean \(Quantity.number(mean))" + group.runs[0].delayLabel
+        let label = "\(group.label): mean \(Quantity.number(mean))"
         return group.curve(points, style: .steps, label: label)
     }
 
     /// The curve for the panel of the group's N, where one legend serves all panels.
     private static func distributionInPanel(of group: RunGroup) -> Figure.Curve? {
         guard let points = distribution(of: group)?.points else { return nil }
-        var curve = group.seriesCurve(points, style: .steps, label: group.algorithm + group.runs[0].delayLabel)
+        var curve = group.seriesCurve(points, style: .steps, label: group.algorithm)
         curve.panel = Self.panel(of: group)
         return curve
     }
@@ -239,7 +237,7 @@ extension ReportFigures {
             let points = (run?.staleness.overTime ?? []).compactMap { period in
                 period.mean.map { Figure.Point(Double(period.updates), $0) }
             }
-            return points.count > 1 ? group.curve(points, label: group.label + group.runs[0].delayLabel) : nil
+            return points.count > 1 ? group.curve(points, label: group.label) : nil
         }
         return Figure(
             "staleness-over-time", title: "Staleness over time",

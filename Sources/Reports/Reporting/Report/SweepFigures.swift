@@ -104,8 +104,7 @@ extension ReportFigures {
             let points = placed.compactMap { index, group in
                 result.estimate(of: group).map { Figure.Point(positions[index], $0.mean, error: $0.standardError) }
             }
-            let unit = result.name == "staleness" ? placed.last?.group.runs[0].delayLabel : nil
-            var curve = look.curve(series.name + (unit ?? ""), points)
+            var curve = look.curve(series.name, points)
             curve.hasErrorBars = true
             curve.divergedAt = placed.filter { $0.group.summary.divergedRuns > 0 }.map { positions[$0.index] }
             return curve

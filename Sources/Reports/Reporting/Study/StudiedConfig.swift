@@ -140,7 +140,7 @@ struct StudiedConfig {
 
     /// Whether all workers update one model, in shared memory or on a server.
     var sharesOneModel: Bool {
-        writesInPlace || runs.contains { $0.staleness.countsTau && $0.delayUnit == nil && $0.has(.hasServer) }
+        writesInPlace || runs.contains { $0.staleness.countsTau && $0.has(.hasServer) }
     }
 
     // MARK: The loss

@@ -146,7 +146,7 @@ public struct StudyRow: Codable, Sendable {
         meanTau = config.meanTau?.value
         p99Tau = config.p99Tau
         maxTau = config.maxTau
-        tauUnit = meanTau == nil ? nil : config.record.delayUnit ?? "updates"
+        tauUnit = meanTau == nil ? nil : StalenessSummary.Counted.staleness.unit
         lostUpdateRate = SampleMean(config.runs.compactMap(\.staleness.lostUpdateRate))?.value
         updatesToTarget = config.updatesToTarget
     }

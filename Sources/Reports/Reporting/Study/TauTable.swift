@@ -23,8 +23,7 @@ struct TauTable {
     init(_ configs: [StudiedConfig], showsNames: Bool = true) {
         all = configs
         self.showsNames = showsNames
-        let byUnit = all.filter(\.hasStaleGradients).grouped(by: \.record.delayUnit)
-        let byWorkers = byUnit.flatMap { $0.grouped(by: \.workers).sorted { $0[0].workers < $1[0].workers } }
+        let byWorkers = all.filter(\.hasStaleGradients).grouped(by: \.workers).sorted { $0[0].workers < $1[0].workers }
         groups = byWorkers.flatMap(Self.sharingAxes)
     }
 
@@ -90,12 +89,9 @@ struct TauTable {
             + (varies ? " Each configuration ran once; the next run may differ. \(Setting.seeds) makes several." : "")
     }
 
-    /// The sentences on workers that stand out, on other units, and on the configurations without a histogram.
+    /// The sentences on workers that stand out, and on the configurations without a histogram.
     private var remarks: [String] {
-        let units = configs.grouped(by: \.record.delayUnit).compactMap { group in
-            group[0].record.delayUnit.map { "For \(group.map(\.name).distinct.listed("and")), tau counts \($0)." }
-        }
-        return (hasOverlap ? [StudyColumn.meaningOfOverlap] : []) + onUnusualWorkers + units + onFreshGradients
+        (hasOverlap ? [StudyColumn.meaningOfOverlap] : []) + onUnusualWorkers + onFreshGradients
     }
 
     var onUnusualWorkers: [String] {

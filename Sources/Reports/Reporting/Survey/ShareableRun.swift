@@ -11,9 +11,10 @@ enum ShareableRun {
     /// The allowed keys, by the path of the object that has them. A list has the path of its elements.
     private static let keys: [String: Set<String>] = [
         "": [
-            "cacheLines", "constantLoss", "contention", "controls", "defaults", "delayUnit", "delaysOfRepeats",
+            "cacheLines", "constantLoss", "contention", "controls", "defaults", "delaysOfRepeats",
             "denseStepsBy", "deterministic", "epochsPerEvaluation", "estimatedMemoryBytes", "evaluationSeconds",
-            "exchange", "gradientError", "identity", "keptPoint", "layout", "loadOfOthers", "lossTables", "momentum",
+            "exchange", "gradientError", "identity", "keptPoint", "layout", "loadOfOthers", "lossTables",
+            "missedAveragings", "momentum",
             "mostUsefulWorkers", "nesterov", "network", "optimizer", "optimizerState", "orderSeconds", "pairs", "pilot",
             "points", "probes", "race", "rival", "sampledRows", "samples", "samplesPerSecond", "seconds", "settings",
             "shuffleSeconds", "speedUp", "speedUpOverFastest", "staleness", "status", "stepLimit", "steps",

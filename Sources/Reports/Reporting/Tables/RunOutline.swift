@@ -127,7 +127,7 @@ struct RunOutline {
         let summary = record.staleness
         guard summary.method == .exact || summary.method == .sampled, record.updates > 0 else { return nil }
         if summary.all.count == 0 { return "the run ended before an update was sampled" }
-        guard summary.counts == .mergeDelay else { return nil }
+        guard summary.counts == .mergeDelay else { return record.remarkOnCountOfGossip }
         return "on average, a worker's copy lacked \(Quantity.grouped(UInt64(summary.all.mean.rounded()))) updates of "
             + "the others (merge delay); \(Setting.algorithm) hogwild:layout=shared measures tau"
     }

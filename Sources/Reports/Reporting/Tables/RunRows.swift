@@ -55,7 +55,7 @@ package struct StalenessRow: Encodable {
             func row(_ distribution: StalenessSummary.Distribution, _ parts: StalenessParts?) -> StalenessRow {
                 StalenessRow(
                     key: key, distribution: distribution, counts: staleness.counts, parts: parts,
-                    unit: record.delayUnit ?? "updates", unfinished: record.unfinished)
+                    unit: staleness.counts.unit, unfinished: record.unfinished)
             }
             return staleness.perWorker.map { row($0, nil) } + [row(staleness.all, staleness.parts)]
         }

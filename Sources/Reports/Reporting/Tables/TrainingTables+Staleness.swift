@@ -21,7 +21,7 @@ extension TrainingTables {
         case .inStep: return "staleness 0: workers only mix models of the same iteration\n"
         case .serial: return "staleness 0: every gradient is computed at the newest model\n"
         case .exact, .sampled:
-            if updates == 0 { return "\(countsMerges ? "merge delay" : "staleness"): no update was made\n" }
+            if updates == 0 { return "\(staleness.counts.name): no update was made\n" }
             if staleness.all.count == 0 {
                 return "staleness: the run ended before an update was sampled (about one in \(staleness.every) is)\n"
             }
@@ -47,8 +47,11 @@ extension TrainingTables {
         let summary: String = lines.compactMap { $0.map { "\($0)\n" } }.joined()
         let counts = staleness.all.histogram.map { (value: $0[0], count: $0[1]) }
         return summary + "\n"
-            + TerminalHistogram(counts, valueHeader: countsMerges ? "merge delay" : "tau (updates)").rendered()
-            + "\n" + TerminalECDF(counts, valueHeader: "updates missed").rendered() + delayMatrix(staleness)
+            + TerminalHistogram(counts, valueHeader: staleness.countsTau ? "tau (updates)" : staleness.counts.name)
+            .rendered()
+            + "\n"
+            + TerminalECDF(counts, valueHeader: "\(staleness.counts.unit.prefix { $0 != " " }) missed").rendered()
+            + delayMatrix(staleness)
             + groups(staleness.perCache, of: staleness, name: "L3")
             + groups(staleness.perNode, of: staleness, name: "node")
     }
@@ -69,7 +72,7 @@ extension TrainingTables {
         if let overlap = staleness.overlap { lines.append(("overlap", overlap)) }
         if let readSpan = staleness.readSpan { lines.append(("read span", readSpan)) }
         return RowTable<Line>([
-            .text(staleness.counts == .mergeDelay ? "merge delay" : "staleness") { $0.name },
+            .text(staleness.counts.name) { $0.name },
             .number("updates") { Quantity.grouped($0.values.count) },
             .number("mean") { $0.values.count == 0 ? "-" : Quantity.number($0.values.mean) },
             percentile("p50", \.p50), percentile("p90", \.p90), percentile("p99", \.p99), percentile("max", \.max),
@@ -186,7 +189,7 @@ extension TrainingTables {
             let mean = part.reduce(0, +) / Double(part.count)
             return ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"][min(7, Int(8 * mean / most))]
         }
-        return "mean tau over time: \(bars.joined()) "
+        return "mean \(staleness.countsTau ? "tau" : staleness.counts.name) over time: \(bars.joined()) "
             + "(\(Quantity.number(least, digits: 3)) to \(Quantity.number(most, digits: 3)))"
     }
 

@@ -44,7 +44,7 @@ public enum TrainingTables {
             let hasOneCodec = byAlgorithm[record.settings.algorithm]?.count == 1
             let name = hasOneCodec ? record.settings.algorithm : record.algorithmLabel
             let remarks = record.allFigures.filter(\.isRemark).compactMap { $0.text.map(Self.text) }
-            return (remarks + [record.remarkOnDelayUnit].compactMap(\.self)).map { "\(name): \($0)\n" }.joined()
+            return (remarks + [record.remarkOnCountOfGossip].compactMap(\.self)).map { "\(name): \($0)\n" }.joined()
                 + (record.staleness.counts == .mergeDelay ? "\(name): \(mergeDelay(of: record))" : "")
         }
         return endings + lines.joined()

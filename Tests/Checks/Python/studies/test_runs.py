@@ -86,16 +86,14 @@ def test_pandas_does_not_call_a_merge_delay_staleness():
     assert np.isnan([frame["staleness.mean"][1], frame["mergeDelay.mean"][0]]).all()
 
 
-@pytest.mark.parametrize("summary", [False, True])
-def test_pandas_names_other_units_of_tau(runs, summary):
-    assert "tauUnit" not in runs.to_pandas()
+def test_pandas_keeps_other_counts_apart_from_tau():
     options = {"data": LOGISTIC.problem(), "workers": 4, "seeds": 2}
     others = train(algorithm=["asgd", "ad-psgd"], **options)
     others += train(algorithm="push-sum", faults="loss:0.25", **options)
-    units = others.to_pandas(summary=summary)["tauUnit"].fillna("").unique()
-    assert list(units) == [
-        *("", "averagings of a worker's own model", "iterations of a neighbour")
-    ]
+    frame = others.to_pandas()
+    is_push_sum = list(frame["algorithm"] == "push-sum")
+    assert list(frame["staleness.mean"].isna()) == is_push_sum
+    assert list(frame["neighbourAge.mean"].notna()) == is_push_sum
 
 
 def test_pandas_gets_the_summary_that_the_report_has(tmp_path):

@@ -49,14 +49,16 @@ import Testing
             var read = x
             var (done, updates) = ([UInt64](repeating: 0, count: n), 0)
             // How often other workers have averaged with a worker between its read and its step.
-            var (changes, tau) = ([Int](repeating: 0, count: n), 0)
+            var (changes, averagings) = ([Int](repeating: 0, count: n), 0)
+            var tau: UInt64 = 0
             var paces = [WorkerPace](repeating: WorkerPace(stepsPerUpdate: 1, workers: n), count: n)
             var seen = done
             let seconds = replay(n) { rank in
                 let size = Self.stepSize(paces[rank].place(after: done[rank], updates: seen[rank]))
                 let neighbours = graph.targets(of: rank, round: Int(done[rank]) % graph.period)
                 let j = ADPSGD.partner(of: rank, step: done[rank], among: neighbours, seed: 1)
-                tau += changes[rank]
+                averagings += changes[rank]
+                tau += UInt64(updates) - seen[rank]
                 (changes[rank], changes[j]) = (0, changes[j] + 1)
                 let mean = zip(x[rank], x[j]).map { ($0 + $1) / 2 }
                 x[j] = mean
@@ -72,7 +74,29 @@ import Testing
             #expect(result.record.updates == UInt64(updates) && result.record.deterministic)
             #expect(abs(result.record.seconds - seconds * 1e-3) < 1e-9)
             #expect(abs(result.record.staleness.all.mean - Double(tau) / Double(updates)) < 1e-9)
+            let missed: [String: Double]? = result.record.figures["missedAveragings"]
+            #expect(abs(try #require(missed?["mean"]) - Double(averagings) / Double(updates)) < 1e-9)
         }
+    }
+
+    @Test(arguments: [2, 7, 16]) func `ad-psgd misses the updates of all workers, and a slow worker more`(n: Int) throws
+    {
+        func result(_ straggler: Straggler) throws -> TrainingResult {
+            try run("ad-psgd", workers: n, steps: 200) {
+                $0.clock.kind = .virtual(try! NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+                $0.clock.straggler = straggler
+                $0.keepsUpdateLog = true
+            }.result
+        }
+        let even = try result(.none).record.staleness
+        #expect(abs(even.all.mean / Double(n - 1) - 1) < 0.01)
+        #expect(abs(try #require(even.meanSecondsUnderWay) - 1e-3) < 1e-9)
+        let uneven = try result(.constant(rank: 1, factor: 4))
+        let staleness = uneven.record.staleness
+        #expect(abs(staleness.perWorker[1].mean / Double(4 * (n - 1)) - 1) < 0.03)
+        let logged = uneven.updateLog.grouped { $0.writeVersion - $0.readVersion }
+        let histogram = logged.map { [$0[0].writeVersion - $0[0].readVersion, UInt64($0.count)] }
+        #expect(histogram.sorted { $0[0] < $1[0] } == staleness.all.histogram)
     }
 
     @Test(arguments: 2...9) func `easgd matches a serial replay in the same order, and evaluates its centre`(n: Int)

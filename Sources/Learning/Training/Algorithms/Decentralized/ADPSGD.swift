@@ -12,14 +12,15 @@ package import Platform
 /// (x_n + x_j) / 2. Then it steps x_n = x_n - gamma g.
 ///
 /// The neighbour keeps training meanwhile, so no worker waits for a slow one. Averaging is one atomic operation on both
-/// vectors, so workers cannot deadlock on any graph. An update is one worker's step. Its tau is the number of times
-/// that others changed x_n between the read and the step.
+/// vectors, so workers cannot deadlock on any graph. An update is one worker's step. Its tau is the number of updates of
+/// all workers between its read and its step.
 package struct ADPSGD: StatefulAlgorithm {
     package static let facts = AlgorithmFacts(
         name: "ad-psgd",
         summary: "dsgd with one random neighbour at a time, without waiting",
         section: "Lian et al. 2018", settings: [GraphSettings.graphFacts],
-        options: [.batchSize, .partition, .clipGradient, .warmUp, .computeTrace, .clock], evaluates: .windows,
+        options: [.batchSize, .partition, .clipGradient, .warmUp, .computeTrace, .stalenessOut, .updateLog, .clock],
+        evaluates: .windows,
         isRacing: true
     ).with(rule: "g = g_n(x_n); x_n = x_j = (x_n + x_j) / 2 with a random neighbour j; x_n -= gamma g")
 
@@ -29,6 +30,9 @@ package struct ADPSGD: StatefulAlgorithm {
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         graph = try GraphSettings.connectedGraph(&settings, for: run).graph
         plan = run
+        if run.options.keepsUpdateLog && run.options.clock.processes != nil {
+            throw InputError(at: .updateLog, "needs tau, which ad-psgd does not count over MPI")
+        }
     }
 
     package var stopLatency: UInt64? { nil }
@@ -42,8 +46,22 @@ package struct ADPSGD: StatefulAlgorithm {
         return shape
     }
 
-    package func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
-        [.delayUnit("averagings of a worker's own model")]
+    /// How often others have averaged with a worker's model between its read and its step.
+    package typealias Report = (updates: UInt64, sum: UInt64, max: UInt64)
+
+    package func report(of state: State) -> Report? { state.missedAveragings }
+
+    package func figures(from reports: [Report]) -> [AlgorithmFigure] {
+        struct Averagings: Codable {
+            let mean: Double
+            let max: UInt64
+        }
+        let updates = reports.reduce(0) { $0 + $1.updates }
+        guard updates > 0, let most = reports.map(\.max).max() else { return [] }
+        let mean = Double(reports.reduce(0) { $0 + $1.sum }) / Double(updates)
+        let text: FigureText =
+            "missed averagings: others averaged with a worker's model \(.number(mean, digits: 3)) times between its read and its step, on average"
+        return [AlgorithmFigure("missedAveragings", Averagings(mean: mean, max: most), text: text)]
     }
 
     /// The neighbour with which worker `rank` averages after computing its gradient number `step`. `neighbours` must
@@ -56,6 +74,7 @@ package struct ADPSGD: StatefulAlgorithm {
     package struct State {
         /// Nil if gradients are dense.
         let sparse: (stepper: SparseStepper, gradient: SparseGradient, shape: GradientListShape)?
+        var missedAveragings: Report = (0, 0, 0)
     }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
@@ -73,7 +92,12 @@ package struct ADPSGD: StatefulAlgorithm {
         // Cache the neighbours' windows, because looking one up takes a lock that all workers share.
         var windows: [Int: Window] = [:]
         var stepNumber: UInt64 = 0
+        // The updates of all workers up to this one's last. Its next read follows at once, unless the run may pause.
+        // So tau needs no further access to the counter, which all workers share.
+        var counted: UInt64?
         while let step = try worker.nextStep() {
+            let read = counted ?? communicator.countedUpdates
+            let readSeconds = worker.recorder.recordsTimes ? communicator.now : 0
             // The version that the step will find if no other worker changes this worker's model.
             var versionIfFresh = try state.computeGradient(of: worker, at: own)
             let neighbours = neighboursByRound[Int(stepNumber % UInt64(graph.period))]
@@ -83,11 +107,15 @@ package struct ADPSGD: StatefulAlgorithm {
                 windows[partner] = other
                 try other.average(with: own)
                 worker.countPass()
-                versionIfFresh += 1  // The worker's own averaging does not count as staleness.
+                versionIfFresh += 1  // The worker's own averaging is not one that it has missed.
             }
             let version = try own.push(worker.gradient) { x, g in state.descend(x, step.size, along: g) }
-            communicator.countUpdate()
-            worker.recordStaleness(version - versionIfFresh)
+            let t = communicator.countUpdate()
+            if let read {
+                worker.recordUpdate(read: read, t: t, readSeconds: readSeconds)
+                counted = worker.endsSegment(at: t + 1) ? nil : t + 1
+            }
+            state.note(missedAveragings: version - versionIfFresh)
             stepNumber += 1
         }
     }
@@ -114,6 +142,12 @@ extension ADPSGD.State {
         }
         try worker.compute { stepper.finish(gradient) }
         return version
+    }
+
+    fileprivate mutating func note(missedAveragings count: UInt64) {
+        missedAveragings.updates += 1
+        missedAveragings.sum += count
+        missedAveragings.max = max(missedAveragings.max, count)
     }
 
     fileprivate func descend(_ x: Vector, _ stepSize: Float, along gradient: Vector) {

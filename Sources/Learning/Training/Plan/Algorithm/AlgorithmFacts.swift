@@ -118,6 +118,9 @@ public struct AlgorithmFacts: Sendable {
         return facts
     }
 
+    /// Whether workers have their own models, and tau counts the updates of all of them.
+    package var hasTauOfGossip: Bool { evaluates == .windows }
+
     /// The same facts with these `safeguards`.
     func with(safeguards: String...) -> Self {
         var facts = self

@@ -60,17 +60,21 @@ final class StalenessTally {
         let meanSecondsInFlight = secondsInFlight / Double(recorders.reduce(0) { $0 + $1.count })
         // Exclude gradients that were collected for an unfinished update.
         for (worker, recorder) in zip(computing, recorders) { recorder.forget(worker.recorder.collected(at: updates)) }
-        var summary = StalenessSummary(.staleness, method: .exact, every: 1, recorders: recorders)
+        let countsNeighbours = computing.contains { !$0.recorder.lags.isEmpty }
+        var summary = StalenessSummary(
+            countsNeighbours ? .neighbourAge : .staleness, method: .exact, every: 1, recorders: recorders)
+        // Workers that step together record a count for their models, not for single gradients.
+        let followsGradients = !isMean || steps.areUpdates
         // If an update takes several gradients, all are in flight until it is applied. So multiply by their number.
         summary.concurrencyMean =
-            isMean ? nil : summary.concurrencyMean.map { $0 * Double(steps.areUpdates ? steps.gradients : 1) }
+            followsGradients ? summary.concurrencyMean.map { $0 * Double(steps.areUpdates ? steps.gradients : 1) } : nil
         summary.parts = recording.hasCauses ? parts(recorders) : nil
         summary.overTime = overTime.summary
         summary.successiveCorrelation = SuccessiveDelays.correlation(of: computing.map(\.recorder.successive))
         addNeighbourLags(to: &summary)
         if !orders.isEmpty { addWhoDelayedWhom(to: &summary, recorders) }
         if ranks.plan.chunks.count > 1 { addServersAndReads(to: &summary) }
-        if recording.hasModelledTimes, !isMean, summary.all.count > 0 {
+        if recording.hasModelledTimes, followsGradients, summary.all.count > 0 {
             summary.meanSecondsUnderWay = meanSecondsInFlight
         }
         addLockWaits(to: &summary)

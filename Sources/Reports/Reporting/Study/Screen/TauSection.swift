@@ -47,9 +47,9 @@ struct TauSection {
     }
 
     private var remarks: String {
-        let withReplicas = records.filter { $0.staleness.counts == .mergeDelay }
+        let withOtherCounts = records.filter { $0.staleness.counts != .staleness }
         return [
-            TrainingTables.remarks(on: withReplicas), inexactSlowdowns, StalenessRemarks.onTau(of: records),
+            TrainingTables.remarks(on: withOtherCounts), inexactSlowdowns, StalenessRemarks.onTau(of: records),
             StalenessRemarks.batchSizes(of: records),
         ].joined()
     }
