@@ -35,9 +35,11 @@ public func listGradient(_ handle: UInt64, _ id: UInt64, _ ranges: UnsafePointer
 
 @_cdecl("relaxed_reply_and_next")
 public func replyAndTakeNext(
-    _ handle: UInt64, _ rank: Int32, _ seconds: Double, _ request: UnsafeMutablePointer<relaxed_request>?
+    _ handle: UInt64, _ rank: Int32, _ seconds: Double, _ request: UnsafeMutablePointer<relaxed_request>?,
+    _ returnedAt: UnsafeMutablePointer<UInt64>?
 ) -> Int32 {
-    call {
+    defer { unsafe returnedAt?.pointee = monotonicNanoseconds() }
+    return call {
         let queue = try Job.open[handle].queue
         let lane = try lane(of: rank)
         let deadline = try deadline(after: seconds)

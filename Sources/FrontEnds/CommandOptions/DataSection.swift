@@ -12,8 +12,11 @@ package final class DataSection: OptionSection {
     package let test = file(.test, "Test rows, for measuring loss and accuracy.", tested)
 
     package let log = file(
-        .log, "Train nothing, and read the updates or delays that another program has logged in this file.",
-        [.staleness])
+        .log,
+        """
+        Train nothing, and read the time stamps, versions or delays that another program has logged. Takes one or more \
+        files, or a folder of CSV files.
+        """, [.staleness], OptionTraits(separator: "\n"))
 
     package let label = text(
         .label, "where",

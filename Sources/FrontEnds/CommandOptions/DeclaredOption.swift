@@ -49,6 +49,8 @@ package struct OptionFacts: Sendable, CustomStringConvertible {
 
     /// The option's name as a `Setting`, which the library uses in errors.
     package var setting: Setting { Setting(name) }
+    /// Whether several paths may follow the option, as a shell's `*.csv` gives them.
+    package var takesFiles: Bool { valueName == "file" && separator != nil }
     package var isFlag: Bool { valueName == nil }
     package var description: String { name.count == 1 ? "-\(name)" : "--\(name)" }
 }

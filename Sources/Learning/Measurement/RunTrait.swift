@@ -14,6 +14,8 @@ package enum RunTrait: String, CaseIterable, Sendable {
     case omitsZeros
     /// Coding takes no modelled time, because the codec declares none.
     case lacksCodecTime
+    /// A host program computes the gradients, and the workers sleep while they wait for it.
+    case waitsForHost
 }
 
 extension RunRecord {

@@ -84,25 +84,14 @@ package struct UpdateMerge {
             // disturbances stay in the sample: they hit reads more often than writes, so `StalenessEstimate` needs them
             // to estimate the share of the time between a read and its write.
             if isSampledRun && ownLog[index + 1].absence != nil { continue }
-            let others = PeerActivity(of: &peers, during: update, addingTo: &result.delayedBy)
+            if update.completed != expectedNext { result.successive.interrupt() }
+            expectedNext = update.completed &+ 1
+            let others = merge(update, until: end, with: &peers, into: &result)
             let tau = others.betweenReadAndWrite
             staleness.record(tau)
             readSpan.record(others.duringRead)
-            if others.notStamping < peers.count {
-                // Assume that the workers that are not stamping write as often as those that are.
-                let writesInFlight = Double(others.writing * peers.count) / Double(peers.count - others.notStamping)
-                result.overlap.record(tau &+ UInt64(writesInFlight.rounded()))
-                result.writesUnderWay += writesInFlight
-            }
-            let readVersion = update.completed &+ others.beforeRead
-            result.versions?.append((readVersion, readVersion &+ tau))
-            if update.completed != expectedNext { result.successive.interrupt() }
-            result.successive.record(tau)
-            expectedNext = update.completed &+ 1
-            let ticks = (inFlight: Double(update.write &- update.begin), whole: Double(end &- update.begin))
-            result.inFlightTicks += ticks.inFlight
-            result.updateTicks += ticks.whole
             if isSampledRun {
+                let ticks = (inFlight: Double(update.write &- update.begin), whole: Double(end &- update.begin))
                 var untilNextRead = tau
                 for peer in peers.indices {
                     let before = peers[peer].cursor.count(at: update.write)
@@ -117,15 +106,45 @@ package struct UpdateMerge {
             }
         }
     }
+
+    /// Counts what `peers` did around one update, and adds that to `result`. `end` is when the worker's next read began.
+    @inline(__always) static func merge(
+        _ update: UpdateStamps, until end: UInt64, with peers: inout [Peer<some UpdateCounting>],
+        into result: inout Result
+    ) -> PeerActivity {
+        let others = PeerActivity(of: &peers, during: update, addingTo: &result.delayedBy)
+        let tau = others.betweenReadAndWrite
+        if others.notStamping < peers.count {
+            // Assume that the workers that are not stamping write as often as those that are.
+            let writesInFlight = Double(others.writing * peers.count) / Double(peers.count - others.notStamping)
+            result.overlap.record(tau &+ UInt64(writesInFlight.rounded()))
+            result.writesUnderWay += writesInFlight
+        }
+        let readVersion = update.completed &+ others.beforeRead
+        result.versions?.append((readVersion, readVersion &+ tau))
+        result.successive.record(tau)
+        result.inFlightTicks += Double(update.write &- update.begin)
+        result.updateTicks += Double(end &- update.begin)
+        return others
+    }
 }
 
-private struct Peer {
+/// Looks up the updates of one worker, or of a group of workers. The time must not decrease from call to call.
+protocol UpdateCounting {
+    /// The number of writes that had ended at `time`.
+    mutating func count(at time: UInt64) -> UInt64
+    /// The number of writes that had begun before `time`, and not ended. Nil if the log does not tell.
+    /// Call `count` with this time first.
+    mutating func writesInProgress(at time: UInt64) -> Int?
+}
+
+struct Peer<Cursor: UpdateCounting> {
     let rank: Int
-    var cursor: UpdateCountCursor
+    var cursor: Cursor
 }
 
 /// What the other workers did around one stamped update.
-private struct PeerActivity {
+struct PeerActivity {
     /// The numbers of their updates.
     var beforeRead: UInt64 = 0
     var duringRead: UInt64 = 0
@@ -135,17 +154,19 @@ private struct PeerActivity {
     var notStamping = 0
 
     /// Also adds each rank's part of `betweenReadAndWrite` to `delayedBy`.
-    init(of peers: inout [Peer], during update: UpdateStamps, addingTo delayedBy: inout [UInt64]) {
+    init(
+        of peers: inout [Peer<some UpdateCounting>], during update: UpdateStamps, addingTo delayedBy: inout [UInt64]
+    ) {
         for peer in peers.indices {
             let before = peers[peer].cursor.count(at: update.begin)
             duringRead &+= peers[peer].cursor.count(at: update.readEnd) &- before
             let missed = peers[peer].cursor.count(at: update.write) &- before
             betweenReadAndWrite &+= missed
             beforeRead &+= before
-            switch peers[peer].cursor.isWriting(at: update.write) {
-            case true?: writing += 1
-            case false?: break
-            case nil: notStamping += 1
+            if let writes = peers[peer].cursor.writesInProgress(at: update.write) {
+                writing += writes
+            } else {
+                notStamping += 1
             }
             delayedBy[peers[peer].rank] &+= missed
         }
@@ -206,7 +227,7 @@ package struct WindowSums: Sendable {
 ///
 /// The updates between two log entries are assumed to be evenly spread. If the worker was paused between them, the
 /// pause is assumed to be in the middle.
-package struct UpdateCountCursor {
+package struct UpdateCountCursor: UpdateCounting {
     private let log: UpdateProbe
     private let updateTicks: Double
     private var index = 0
@@ -216,9 +237,10 @@ package struct UpdateCountCursor {
         updateTicks = log.usualUpdateTicks
     }
 
-    /// Whether the worker had begun a write before `time`, and not finished it. Nil if it was not stamping its updates.
-    /// Call `count` with this time first.
-    func isWriting(at time: UInt64) -> Bool? {
+    func writesInProgress(at time: UInt64) -> Int? { isWriting(at: time).map { $0 ? 1 : 0 } }
+
+    /// Nil if the worker was not stamping its updates.
+    private func isWriting(at time: UInt64) -> Bool? {
         guard index + 1 < log.count else { return false }
         let (entry, next) = (log[index], log[index + 1])
         let isStamped = entry.write != 0

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from ._problem import Problem
     from ._runs import Run, Runs
     from ._studies.bench import Benchmark, bench
+    from ._studies.recorder import Recorder
     from ._studies.saved import load
     from ._torch_problem import TorchProblem
     from ._verbs import staleness, train
@@ -39,6 +40,7 @@ __all__ = [
     "Model",
     "Point",
     "Problem",
+    "Recorder",
     "Run",
     "Runs",
     "TorchProblem",
@@ -61,6 +63,7 @@ _MODULES = {
     "Model": "_data.model",
     "Point": "_point",
     "Problem": "_problem",
+    "Recorder": "_studies.recorder",
     "Run": "_runs",
     "Runs": "_runs",
     "TorchProblem": "_torch_problem",

@@ -52,6 +52,11 @@ def summaries(records: Sequence[Record]) -> list[Any]:
     return list(filter(None, map(json.loads, texts)))
 
 
+def is_of_log(record: Record) -> bool:
+    """Whether the record comes from the log of another program."""
+    return record["settings"]["objective"] == "unknown" and not record["train"]["rows"]
+
+
 def kept_point(record: Record) -> dict[str, Any]:
     kept = record.get("keptPoint")
     return {} if kept is None else dict(record["points"][kept])

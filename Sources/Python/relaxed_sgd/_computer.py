@@ -9,6 +9,7 @@ from contextlib import AbstractContextManager
 from typing import Any, NamedTuple, Protocol
 
 from ._arrays import Floats, Indices
+from ._threads.lock_waits import LockWaits
 
 # Metrics by name: "loss", and others such as "accuracy".
 Figures = dict[str, float]
@@ -40,6 +41,7 @@ class RunState:
         # The buffers of each evaluated x, by its checksum. All are stored, because the
         # run may keep an earlier model than its last.
         self.evaluated: dict[int, Snapshot] = {}
+        self.lock_waits = LockWaits()
 
     def snapshot_at(self, x: Floats) -> Snapshot | None:
         return self.evaluated.get(zlib.crc32(x.data)) if self.evaluated else None

@@ -125,10 +125,19 @@ class Job:
         call = self._library.relaxed_list_gradient
         c.check(call(self._handle, request.id, ranges.ctypes.data, len(ranges)))
 
-    def reply_and_take(self, rank: int, seconds: float, request: c.CRequest) -> int:
-        """Reports that the gradient of `request` is written, then takes the next one."""
+    def reply_and_take(
+        self,
+        rank: int,
+        seconds: float,
+        request: c.CRequest,
+        returned_at: ctypes.c_uint64 | None = None,
+    ) -> int:
+        """Reports that the gradient of `request` is written, then takes the next one.
+
+        `returned_at` gets the time of `monotonic_ns` at which the library's call ended.
+        """
         call = self._library.relaxed_reply_and_next
-        return c.check(call(self._handle, rank, seconds, request))
+        return c.check(call(self._handle, rank, seconds, request, returned_at))
 
     def reply_figures(self, request: c.CRequest, figures: Figures) -> None:
         names = c.c_strings([c.c_string(name, "loss") for name in figures])

@@ -48,6 +48,8 @@ def _words_of(option: Option, keyword: str, value: Any) -> list[str]:
         # Refuse values that are not paths. Otherwise json=True would write a file named
         # "yes".
         raise ValueError(f"{keyword}: found {value!r}, expected a path")
+    if option["value"] == "file" and option["repeats"]:
+        return [f"--{name}={text_of(item, keyword)}" for item in items]
     if name == "positive" and isinstance(value, (bool, np.bool_)):
         return [f"--positive={int(value)}"]
     if name in ("seed", "seeds") and is_list(value):

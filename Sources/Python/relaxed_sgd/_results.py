@@ -12,10 +12,11 @@ from . import _library as c
 from ._data.model import Model
 from ._job import Job
 from ._keywords import respell
-from ._runs import Run, Runs
+from ._runs import Run, Runs, _followed_by
 from ._session import Session
 from ._studies.records import amend, key_of, runs_in
 from ._studies.study import Study
+from ._threads import lock_waits
 from ._torch_problem import TorchProblem
 
 
@@ -55,6 +56,8 @@ def results(job: Job, session: Session, study: Study, folder: str) -> Runs:
     notes = respell(job.text(c.NOTES).replace(folder, ""))
     shown = "\n\n".join(text.strip("\n") for text in tables if text)
     text = "\n".join(text.strip("\n") for text in [shown, notes] if text)
+    if any(lock_waits.WARNING in run.notes for run in runs):
+        text = _followed_by(text, [lock_waits.WARNING], "warning")
     return Runs(runs, text, json.dumps(content))._with_notes(
         [*session.notes(), *study.warnings, *study.notes]
     )

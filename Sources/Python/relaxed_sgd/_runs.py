@@ -304,19 +304,28 @@ class Runs(Sequence[Run]):
         return _comparison.table(records, columns or [*usual, *costs])
 
     def plot(
-        self, x: str = "seconds", y: str = "loss", *, ax: Any = None, band: bool = False
+        self,
+        x: str | None = None,
+        y: str = "loss",
+        *,
+        ax: Any = None,
+        band: bool = False,
     ) -> Any:
         """Draws a line for each run with matplotlib, and returns the axes.
 
         Args:
             x: "seconds", "minutes", "hours", "epochs", "updates" or "bytes". Two more
                 names draw a study: "sooner" draws the speed-up in time to the target
-                against N, and "tau" the distribution of tau.
+                against N, and "tau" the distribution of tau. Default: "seconds", or
+                "tau" if a run comes from a log.
             y: "loss", "accuracy", the name of a metric, or another key of the points.
             ax: The axes to draw on. Default: those of a new figure.
             band: Draw the seeds of a series as their mean, with a band of one standard error.
         """
         records = [run.record for run in self._runs]
+        if x is None:
+            has_log = any(map(_comparison.is_of_log, records))
+            x = "tau" if has_log else "seconds"
         if x not in FIGURES:
             return _comparison.plot(records, x, y, ax, band=band)
         if y != "loss" or band:

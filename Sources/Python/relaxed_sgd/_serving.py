@@ -9,6 +9,7 @@ import functools
 import json
 import sys
 import threading
+import time
 from collections.abc import Callable
 from typing import cast
 
@@ -92,6 +93,7 @@ class _Server:
         self._own: tuple[Floats, Floats] | None = None
         # The evaluated model that belongs to the next point.
         self._evaluated: Floats | None = None
+        self._returned_at = ctypes.c_uint64()
 
     def advance(self, request: c.CRequest, result: int) -> int:
         """Answers `request` if the last `result` was OK, then takes the next request."""
@@ -132,6 +134,7 @@ class _Server:
                 session.note_test(figures["loss"], trained, x)
             job.reply_figures(request, figures)
             return job.take(self._rank, self._seconds, request)
+        began = time.monotonic_ns()
         rows = bytearray(ctypes.string_at(request.rows, 8 * request.row_count))
         indices = np.frombuffer(rows, np.int64)
         minibatch = Minibatch(indices, request.rank, request.step, request.seed)
@@ -165,7 +168,14 @@ class _Server:
             ctypes.memmove(x.ctypes.data, request.x, x.nbytes)
             computer.gradient(x, minibatch, out, state)
             ctypes.memmove(request.gradient, out.ctypes.data, out.nbytes)
-        return job.reply_and_take(self._rank, self._seconds, request)
+        computed = time.monotonic_ns() - began
+        result = job.reply_and_take(
+            self._rank, self._seconds, request, self._returned_at
+        )
+        if result == c.OK and self._rank >= 0:
+            waited = time.monotonic_ns() - self._returned_at.value
+            state.lock_waits.add(self._rank, waited, computed)
+        return result
 
     def _answer_call(self, request: c.CRequest, call: c.CCall) -> Answer:
         parts = self._session.parts

@@ -94,6 +94,10 @@ class Session:
             if self._has_raced_for_numbers(record):
                 record.update(deterministic=False, variesBy="threads")
             add_notes(record, self.notes())
+            if serial in self.states:
+                add_notes(
+                    record, self.states[serial].lock_waits.warnings(), are_warnings=True
+                )
             run = self.run(record, x, serial, with_figures=True)
             file = self.model_files().get(call.number)
             run._model = None if file is None else Model._of(file.read_bytes())

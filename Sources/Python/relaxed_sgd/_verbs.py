@@ -77,7 +77,7 @@ def staleness(data: Any = None, **options: Any) -> Runs:
     """Measures staleness by algorithm and number of workers, as `relaxed staleness` does.
 
     It takes the same arguments as `train`. With `quick=True`, it measures only tau and
-    the speeds, in a few seconds.
+    the speeds, in a few seconds. With `log`, it reads the logs of another program.
     """
     if message := _keywords.first_unknown(options, "staleness"):
         raise ValueError(message)

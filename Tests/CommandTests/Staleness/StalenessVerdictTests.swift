@@ -197,8 +197,8 @@ import Testing
     }
 
     @Test func `options and files that would mislead are refused`() throws {
-        try workspace.write("shares.csv", "tau,share\n0,0.9\n1,0.1\n")
-        try expectRefusal("staleness --log shares.csv", in: workspace, ["column count"])
+        try workspace.write("shares.csv", "tau,count\n0,0.9\n1,0.1\n")
+        try expectRefusal("staleness --log shares.csv", in: workspace, ["column of shares"])
         try expectRefusal("staleness data --algorithm ssp --workers 1 --repeats 4", in: workspace, ["--repeats"])
         try expectRefusal(
             "staleness data --algorithm ssp --workers 1 --epochs 1 --budget 9s", in: workspace, ["--budget"])

@@ -162,6 +162,18 @@ import Testing
         #expect(busy.warnings.contains { "\($0)".contains("the machine was busy") } == isRemarked)
     }
 
+    @Test(arguments: [0, 0.5]) func `only the probes of the cores can show a busy machine to a host's workers`(
+        load: Double
+    ) throws {
+        let hosted = try knownRun {
+            ($0.seconds, $0.staleness.takesTurns) = (1, false)
+            $0.staleness.parts?.interruption.meanUpdates = 2
+            $0.loadOfOthers = load
+            $0.state([.waitsForHost])
+        }
+        #expect(hosted.warnings.contains { "\($0)".contains("the machine was busy") } == (load > 0))
+    }
+
     @Test func `a run is compared only with one worker of the same seed and settings`() throws {
         func run(_ workers: Int, rate: Double, batch: Int, seed: UInt64, last: Double = 1) throws -> RunRecord {
             try self.run(workers, rate: rate, seconds: 100 / rate, [1.5, 1.4, last]) {

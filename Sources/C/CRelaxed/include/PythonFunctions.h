@@ -28,8 +28,9 @@ int relaxed_series(const char *record, char *text, size_t capacity, size_t *leng
 int relaxed_study(const char *record, char *text, size_t capacity, size_t *length);
 
 /// Calls `relaxed_reply_gradient` for `request->id`, then `relaxed_next_request`. It saves one call in languages whose
-/// calls to C are slow.
-int relaxed_reply_and_next(relaxed_job job, int32_t rank, double seconds, relaxed_request *request);
+/// calls to C are slow. Unless `returned_at` is null, it gets the nanoseconds of CLOCK_MONOTONIC at the end of the
+/// call. They tell Python how long it has then waited for its interpreter's lock.
+int relaxed_reply_and_next(relaxed_job job, int32_t rank, double seconds, relaxed_request *request, uint64_t *returned_at);
 
 /// Keeps `x` and `gradient` of a taken request mapped until `relaxed_release`, even after the job is closed. This is for
 /// languages whose arrays may outlive the reply. The run still changes the floats, so do not write to them after the

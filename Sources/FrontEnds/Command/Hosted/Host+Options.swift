@@ -94,7 +94,7 @@ extension Host {
         if let option = Self.commandOnlyOptions.first(where: given.has) {
             throw InputError(at: "\(option)", isForCommand)
         }
-        for (option, text) in given.all where option.valueName == "file" && text == "-" {
+        for (option, text) in given.all where option.valueName == "file" && text.split(separator: "\n").contains("-") {
             throw Self.streamRefusal(at: "\(option)")
         }
     }

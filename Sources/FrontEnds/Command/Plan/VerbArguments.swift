@@ -108,9 +108,10 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
         let names: NameSpecification =
             name.count == 1 ? .customShort(Character(name)) : .customLong(name)
         if facts.isFlag { return Flag(wrappedValue: false, name: names, help: help) }
+        let single: ArrayParsingStrategy = facts.takesHyphens ? .unconditionalSingleValue : .singleValue
         return Option<[String]>(
-            wrappedValue: [], name: names, parsing: facts.takesHyphens ? .unconditionalSingleValue : .singleValue,
-            help: help, completion: facts.completion)
+            wrappedValue: [], name: names, parsing: facts.takesFiles ? .upToNextOption : single, help: help,
+            completion: facts.completion)
     }
 }
 

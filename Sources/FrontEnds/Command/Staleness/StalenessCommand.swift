@@ -2,7 +2,6 @@
 
 import ArgumentParser
 import CommandOptions
-import Datasets
 import Experiments
 import Measurement
 import Planning
@@ -65,17 +64,15 @@ struct StalenessCommand: VerbCommand {
         if let other = data ?? refusedOption?.description {
             throw InputError(at: "\(Options.data.log)", "cannot be combined with \(other)")
         }
-        let output = try OutputPlan(given, inputs: [log])
+        let files = try LogFiles(named: log)
+        let output = try OutputPlan(given, inputs: files.paths)
         var notes: [String] = []
-        let (name, bytes) = try TextFile.decoded(
-            log, encoding: given.encoding, expected: StalenessSummary.expectedDelays, atMost: StalenessSummary.mostBytes
-        )
-        let staleness = try StalenessSummary(delays: bytes, name: name, notes: &notes)
+        let (staleness, hasShares) = try files.staleness(encoding: given.encoding, notes: &notes)
         output.note(notes)
-        var record = RunRecord(log: log, staleness)
+        var record = RunRecord(log: files.name, staleness)
         record.notes = notes.map { Note($0) }
         if output.showsTables {
-            output.show(LogReport(record).text)
+            output.show(LogReport(record).text(countsUpdates: !hasShares))
             if output.isDetailed {
                 output.show(LogReport(record).fits + "\n" + TrainingTables.staleness(of: record))
             }
@@ -85,24 +82,5 @@ struct StalenessCommand: VerbCommand {
         let environment = console.environment(seed: nil)
         try console.host?.finish([(0, record)], file: file, environment)
         if let json = given.json { try file.write(environment, to: console.file(json)) }
-    }
-}
-
-extension RunRecord {
-    /// The record of another program's run, from its log of updates. Only the staleness is known.
-    fileprivate init(log: String, _ staleness: StalenessSummary) {
-        let updates = staleness.all.count
-        self.init(
-            settings: Settings(
-                algorithm: baseName(log), objective: "unknown", l2: 0, intercept: false,
-                workers: staleness.perWorker.count, placement: "unknown", cpus: [], order: "unknown", batchSize: 1,
-                stepSize: "unknown", epochs: 0, seed: 0, targetLoss: nil, maxSeconds: nil, patience: nil),
-            train: Data(name: log, rows: 0, features: 0, nonzeros: 0), test: nil, variesBy: .threads,
-            status: .completed,
-            points: [
-                TrainingPoint(
-                    epoch: 0, updates: updates, seconds: 0, loss: .nan, accuracy: nil, auc: nil, r2: nil,
-                    trainLoss: nil, objective: nil, gradientNormSquared: nil)
-            ], keptPoint: 0, updates: updates, samples: updates, seconds: 0, orderSeconds: 0, staleness: staleness)
     }
 }

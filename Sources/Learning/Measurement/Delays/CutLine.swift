@@ -13,7 +13,7 @@ enum CutLine {
         let kept = withoutThoseBeforeHeaders(text, name: name, notes: &notes)
         let hadCutLines = kept.count < text.count
         guard hadCutLines,
-            let end = kept.lastIndex(where: { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }),
+            let end = kept.lastIndex(where: \.isLineBreak),
             end + 1 < kept.endIndex
         else { return withoutLast(kept, name: name, notes: &notes) }
         // Earlier logs were cut off, and the last one lacks its final line break. It was probably cut off, too.
@@ -30,11 +30,12 @@ enum CutLine {
             return text
         }
         let header = first.bytes
-        let cut = TableLine.all(in: text).compactMap { line -> TableLine? in
-            guard line.bytes.count > header.count, line.bytes.suffix(header.count) == header else { return nil }
+        var cut: [TableLine] = []
+        TableLine.forEachWithLetters(in: text) { line in
+            guard line.bytes.count > header.count, line.bytes.suffix(header.count) == header else { return }
             let beforeHeader = line.bytes.dropLast(header.count)
             let hasDigit = beforeHeader.contains { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
-            return hasDigit && !line.isComment ? TableLine(bytes: beforeHeader, number: line.number) : nil
+            if hasDigit && !line.isComment { cut.append(TableLine(bytes: beforeHeader, number: line.number)) }
         }
         guard let example = cut.first else { return text }
         let more = cut.count > 1 ? ", and \(cut.count - 1) more" : ""
@@ -62,7 +63,7 @@ enum CutLine {
     /// last number only may have lost digits.
     private static func withoutLast(_ text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8>
     {
-        guard text.last != UInt8(ascii: "\n"), text.last != UInt8(ascii: "\r") else { return text }
+        guard text.last?.isLineBreak != true else { return text }
         // The first line of the suffix may itself be cut off.
         let tail = text.suffix(tailBytes)
         let lines = Array(TableLine.all(in: tail).dropFirst(tail.count < text.count ? 1 : 0))

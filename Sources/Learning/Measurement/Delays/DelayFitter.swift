@@ -23,7 +23,7 @@ extension StalenessSummary {
             public let value: Double
             /// The standard error if the updates are independent; nil for `trials`, and if the histogram does not
             /// determine it.
-            public let standardError: Double?
+            public internal(set) var standardError: Double?
         }
 
         package init(law: String?, distance: Double) {

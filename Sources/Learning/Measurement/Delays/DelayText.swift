@@ -4,49 +4,78 @@ internal import Platform
 
 /// The content of a log of updates, or of a table of delays.
 enum DelayText {
-    /// A log, with a line `worker,readVersion,writeVersion` for each update.
-    case updates([LoggedUpdate])
+    case versions(VersionLog)
+    case stamps(StampLog)
     case columns(DelayColumns)
 
     /// The bytes after the byte order mark. Throws unless they are text in UTF-8, apart from a last line that is cut off.
     static func text(of bytes: [UInt8], name: String, expected: String) throws(InputError) -> ArraySlice<UInt8> {
         let text = bytes[try ByteOrderMark.length(in: bytes, name: name)...]
-        let lastBreak = text.lastIndex { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+        let lastBreak = text.lastIndex(where: \.isLineBreak)
         let wholeLines = lastBreak.map { text[...$0] } ?? text
         try TextLines.requireText(wholeLines, name: name, expected: expected)
         return text
     }
 
     /// Reads the text, and adds notes on how it was understood. With `keepsOrder`, columns also have `inOrder`.
-    init(_ text: ArraySlice<UInt8>, name: String, keepsOrder: Bool, notes: inout [String]) throws(InputError) {
+    ///
+    /// The result includes `earlier`, the content of other files of the same run.
+    init(
+        _ text: ArraySlice<UInt8>, after earlier: consuming DelayText? = nil, name: String, keepsOrder: Bool,
+        notes: inout [String]
+    ) throws(InputError) {
         guard DelayFile(text) == .table else {
-            throw InputError(at: name, found: "a summary of staleness", expected: StalenessSummary.expectedDelays)
+            throw InputError(at: name, found: "a summary of staleness", expected: StalenessLog.expected)
         }
         let table = LogTable(CutLine.removed(from: text, name: name, notes: &notes), name: name, notes: &notes)
-        if Self.namesVersions(table) {
-            self = .updates(try UpdateLogReader.updates(in: table, notes: &notes))
-        } else if table.header == nil, Self.hasThreeColumns(table) {
-            self = try Self.threeColumns(table, keepsOrder: keepsOrder, notes: &notes)
-        } else {
-            self = .columns(try DelayColumns(table, keepsOrder: keepsOrder))
-        }
-        guard case .columns(let columns) = self else { return }
-        if let note = columns.note { notes.append("\(name.printable): \(note)") }
-        if columns.hasColumnForEachWorker {
-            notes.append("\(name.printable): each column was read as the delays of one worker")
+        let kind = Self.kind(of: table)
+        let mayHaveVersions = table.header == nil && Self.hasThreeColumns(table)
+        switch consume earlier {
+        case .versions(var log) where kind == .versions || mayHaveVersions:
+            try log.read(table, notes: &notes)
+            self = .versions(log)
+        case .stamps(var log) where kind == .stamps:
+            try log.read(table, notes: &notes)
+            self = .stamps(log)
+        case .columns(var columns) where kind == .delays:
+            let added = try DelayColumns(table, keepsOrder: keepsOrder)
+            try columns.append(added)
+            notes += added.notes
+            self = .columns(columns)
+        case .some:
+            throw InputError(at: name, found: kind.rawValue, expected: "the same kind of log as in the first file")
+        case nil where kind == .stamps:
+            var log = StampLog()
+            try log.read(table, notes: &notes)
+            self = .stamps(log)
+        case nil where kind == .versions:
+            var log = VersionLog()
+            try log.read(table, notes: &notes)
+            self = .versions(log)
+        case nil:
+            self =
+                mayHaveVersions
+                ? try Self.threeColumns(table, keepsOrder: keepsOrder, notes: &notes)
+                : .columns(try DelayColumns(table, keepsOrder: keepsOrder))
+            if case .columns(let columns) = self { notes += columns.notes }
         }
     }
 
-    /// Whether the first line names the columns of a log. Misspelt names count, so that such a log is refused and not
-    /// read as delays.
-    private static func namesVersions(_ table: LogTable) -> Bool {
-        guard let first = table.header ?? table.rows.first(where: { !$0.line.isComment }), first.hasNames else {
-            return false
-        }
+    private enum Kind: String {
+        case versions, delays
+        case stamps = "time stamps"
+    }
+
+    /// What the names in the first line say. Misspelt names count, so that such a log is refused and not read as delays.
+    private static func kind(of table: LogTable) -> Kind {
+        guard let first = table.header ?? table.firstRow, first.hasNames else { return .delays }
         let columns = LogColumns(first.fields)
+        if columns.ofUpdates != nil { return .versions }
+        if columns.tau != nil { return .delays }
+        if columns.mentionsStamps { return .stamps }
         let words = first.fields.map { $0.lowercased() }
         let isMisspelt = words.count > 2 && words.contains { $0.hasPrefix("write") || $0.hasSuffix("version") }
-        return columns.ofUpdates != nil || (columns.tau == nil && isMisspelt)
+        return isMisspelt ? .versions : .delays
     }
 
     /// Whether the first row has three whole numbers. Further fields are allowed if they are empty in the first 1,000
@@ -64,9 +93,9 @@ enum DelayText {
     private static func threeColumns(_ table: LogTable, keepsOrder: Bool, notes: inout [String]) throws(InputError)
         -> DelayText
     {
-        let updates: [LoggedUpdate]
+        var log = VersionLog()
         do {
-            updates = try UpdateLogReader.updates(in: table, notes: &notes)
+            try log.read(table, notes: &notes)
         } catch {
             guard let columns = try? DelayColumns(table, keepsOrder: keepsOrder) else { throw error }
             // In a log, the second and third column would be the read version and the write version.
@@ -76,11 +105,11 @@ enum DelayText {
             guard writesBeforeReads > 1, 20 * writesBeforeReads > pairs.count else { throw error }
             return .columns(columns)
         }
-        if UpdateLogReader.repeatsVersions(updates) {
+        if log.repeatsVersions {
             notes.append(
-                "\(table.name.printable): read as \(StalenessSummary.form). If the columns are the delays of three workers, "
+                "\(table.name.printable): read as \(VersionLog.form). If the columns are the delays of three workers, "
                     + "add a header such as w0,w1,w2")
         }
-        return .updates(updates)
+        return .versions(log)
     }
 }

@@ -45,10 +45,12 @@ package enum DelayTrace: Sendable, Equatable {
     private init(text: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError) {
         let delays: [UInt64]
         switch try DelayText(text, name: name, keepsOrder: true, notes: &notes) {
-        case .updates(let logged):
-            let updates = logged.sorted { $0.write < $1.write }
-            notes += StalenessSummary.notes(onSorted: updates, name: name)
-            delays = updates.map(\.tau)
+        case .versions(var log):
+            try log.sort(name: name, notes: &notes)
+            delays = log.updates.map { UInt64($0.tau) }
+        case .stamps(var log):
+            try log.sort(name: name, notes: &notes)
+            delays = log.delays
         case .columns(let columns) where columns.counts.isEmpty: delays = columns.inOrder ?? []
         case .columns(let columns):
             // The table is a histogram, which has no order.

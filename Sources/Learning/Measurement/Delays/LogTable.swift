@@ -15,7 +15,7 @@ struct LogTable {
     private(set) var header: Row?
 
     private let text: ArraySlice<UInt8>
-    private var separator = TableLine.blank
+    private(set) var separator = TableLine.blank
     /// The lines above the table. Joined logs repeat them.
     private var titles: [TableLine] = []
     /// The line numbers of the rows of totals or means.
@@ -47,20 +47,45 @@ struct LogTable {
 
     /// The lines below the header, split into fields, without titles, totals and empty lines.
     var rows: some Sequence<Row> {
+        let headerLine = header?.line.number ?? 0
+        return TableLine.all(in: text).lazy.filter { $0.number > headerLine }.compactMap(row(of:))
+    }
+
+    /// The first of `rows` that is no comment.
+    var firstRow: Row? { rows.first { !$0.line.isComment } }
+
+    /// Splits a line below the header. Nil for a title, a total or an empty line.
+    func row(of line: TableLine) -> Row? {
+        if line.bytes.isEmpty || leavesOut(line) { return nil }
+        // Only a table with several named columns can have text, in which a `#` is no comment.
         let hasNamedColumns = (header?.fields.count ?? 0) > 1
-        return linesBelowHeader.lazy.compactMap { line -> Row? in
-            if totalLines.contains(line.number) || titles.contains(where: { $0.bytes == line.bytes }) { return nil }
-            // Only a table with several named columns can have text, in which a `#` is no comment.
-            let content = hasNamedColumns || line.isComment ? line : line.withoutComment
-            let fields = content.fields(separator: line.isComment ? line.separator : separator)
-            return fields.allSatisfy(\.isEmpty) ? nil : Row(line: line, fields: fields)
-        }
+        let content = hasNamedColumns || line.isComment ? line : line.withoutComment
+        let fields = content.fields(separator: line.isComment ? line.separator : separator)
+        return fields.allSatisfy(\.isEmpty) ? nil : Row(line: line, fields: fields)
+    }
+
+    /// Whether the table has titles or totals.
+    var leavesOutLines: Bool { !titles.isEmpty || !totalLines.isEmpty }
+
+    /// Whether the line is a title or a total.
+    func leavesOut(_ line: TableLine) -> Bool {
+        totalLines.contains(line.number) || titles.contains { $0.bytes == line.bytes }
+    }
+
+    /// All of the text if there is no header.
+    var textBelowHeader: ArraySlice<UInt8> {
+        guard let header else { return text }
+        let rest = text[header.line.bytes.endIndex...].drop { !$0.isLineBreak }
+        return rest.dropFirst(rest.starts(with: "\r\n".utf8) ? 2 : 1)
     }
 
     /// Throws unless the memory has room for `bytesPerLine` per line, and `bytesPerField` per field after its first.
-    func requireMemory(bytesPerLine: Int, bytesPerField: Int = 0) throws(InputError) {
+    /// Returns the number of lines.
+    @discardableResult func requireMemory(bytesPerLine: Int, bytesPerField: Int = 0) throws(InputError) -> Int {
+        let lines = TextLines.lineCount(of: text)
         let fields = bytesPerField == 0 ? 0 : text.count { $0 == separator }
-        try TextLines.requireMemory(bytesPerLine * TextLines.lineCount(of: text) + bytesPerField * fields, toRead: name)
+        try TextLines.requireMemory(bytesPerLine * lines + bytesPerField * fields, toRead: name)
+        return lines
     }
 
     /// The error for a row that cannot be read.
@@ -86,17 +111,11 @@ struct LogTable {
 
     // MARK: Around the rows
 
-    /// All lines if there is no header.
-    private var linesBelowHeader: some Sequence<TableLine> {
-        let headerLine = header?.line.number ?? 0
-        return TableLine.all(in: text).lazy.filter { $0.number > headerLine }
-    }
-
     /// The first lines that have values, each split at its own separator. They end with the first row of numbers.
     private static func top(of text: ArraySlice<UInt8>) -> [Row] {
         var top: [Row] = []
         var contentLines = 0
-        for whole in TableLine.all(in: text) {
+        for whole in TableLine.all(in: text) where !whole.bytes.isEmpty {
             // Remove a trailing comment only if blanks separate the fields. Otherwise `#` may belong to a field.
             let staysWhole = whole.isComment || whole.withoutComment.separator != TableLine.blank
             let line = staysWhole ? whole : whole.withoutComment
@@ -148,17 +167,18 @@ struct LogTable {
     private func findTotals() -> Set<Int> {
         var wordByLine: [Int: String] = [:]
         let initials = Set(Self.wordsForTotals.compactMap(\.utf8.first))
-        for line in linesBelowHeader {
+        var isColumn = false
+        TableLine.forEachWithLetters(in: textBelowHeader, firstNumber: (header?.line.number ?? 0) + 1) { line in
             // Check the first letter, in lower case, before splitting the line.
-            guard let initial = line.bytes.first(where: { !" \t\",;".utf8.contains($0) }),
+            guard !isColumn, let initial = line.bytes.first(where: { !" \t\",;".utf8.contains($0) }),
                 initials.contains(initial | 0x20),
                 let word = line.fields(separator: separator).first(where: { !$0.isEmpty })?.lowercased(),
                 Self.wordsForTotals.contains(word)
-            else { continue }
-            if wordByLine[line.number - 1] == word { return [] }
+            else { return }
+            isColumn = wordByLine[line.number - 1] == word
             wordByLine[line.number] = word
         }
-        return Set(wordByLine.keys)
+        return isColumn ? [] : Set(wordByLine.keys)
     }
 }
 
@@ -181,6 +201,6 @@ extension LogTable.Row {
         let columns = LogColumns(fields)
         // One known word in a comment is not enough, as in `# staleness log`.
         let isProse = line.isComment && fields.count > 1 && columns.worker == nil && columns.count == nil
-        return columns.ofUpdates != nil || (columns.tau != nil && !isProse)
+        return columns.ofUpdates != nil || columns.ofStamps != nil || (columns.tau != nil && !isProse)
     }
 }

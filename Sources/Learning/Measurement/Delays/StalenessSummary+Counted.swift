@@ -24,6 +24,27 @@ extension StalenessSummary {
     package func id(ofWorker rank: Int) -> Int { workerIDs?.dropFirst(rank).first ?? rank }
 }
 
+/// Counts how often each delay occurs. It serves one worker after the other, so its table exists only once.
+struct DelayTally {
+    private var small = [UInt64](repeating: 0, count: Int(StalenessRecorder.exactValues))
+    private var large: [UInt64: UInt64] = [:]
+
+    mutating func add(_ tau: UInt64, count: UInt64 = 1) {
+        if tau < StalenessRecorder.exactValues { small[Int(tau)] += count } else { large[tau, default: 0] += count }
+    }
+
+    /// Returns the delays since the last call, in no particular order.
+    mutating func drain() -> [StalenessSummary.Delay] {
+        var delays: [StalenessSummary.Delay] = large.map { ($0.key, $0.value) }
+        large = [:]
+        for tau in small.indices where small[tau] > 0 {
+            delays.append((UInt64(tau), small[tau]))
+            small[tau] = 0
+        }
+        return delays
+    }
+}
+
 extension RunRecord.Settings {
     /// N; nil for the record of a log that names no workers.
     package var knownWorkers: Int? { workers > 0 ? workers : nil }

@@ -43,7 +43,7 @@ package enum RecordMigration {
             case .usesAllRows: ["gd", "coordinate-descent"].contains(algorithm)
             case .boundsStaleness: ["ssp", "ringmaster-asgd", "delayed-sgd"].contains(algorithm)
             case .hasServer: ["server", "parameter-server", "fastest-workers"].contains(exchange?.collective)
-            case .choosesCollective, .lacksCodecTime: false
+            case .choosesCollective, .lacksCodecTime, .waitsForHost: false
             case .omitsZeros: exchange?.codec == "nonzeros"
             }
         }

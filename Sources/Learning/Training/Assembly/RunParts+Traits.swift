@@ -6,6 +6,7 @@ extension RunParts {
     /// The properties of the algorithm and its exchange that the run's record lists.
     var traits: Set<RunTrait> {
         var traits: Set<RunTrait> = run.options.algorithm.facts.rowUse == .minibatches ? [] : [.usesAllRows]
+        if run.capabilities.isHosted { traits.insert(.waitsForHost) }
         switch workers {
         case .inPlace: break
         case .ranks(let plan), .replay(let plan, _):

@@ -38,7 +38,12 @@ public struct TextLines: Sendable {
     /// Throws an error with the line unless the bytes are text in UTF-8. A zero byte is refused, too, because the
     /// parsers of numbers would stop there and ignore the rest.
     package static func requireText(_ bytes: ArraySlice<UInt8>, name: String, expected: String) throws(InputError) {
-        var validEnd = bytes.firstIndex(of: 0) ?? bytes.endIndex
+        var validEnd = bytes.startIndex
+        unsafe bytes.withUnsafeBytes { text in
+            if let start = text.baseAddress {
+                validEnd += unsafe strnlen(start.assumingMemoryBound(to: CChar.self), text.count)
+            }
+        }
         do {
             _ = try UTF8Span(validating: bytes.span)
         } catch {
@@ -91,6 +96,7 @@ public struct TextLines: Sendable {
                 let room = max(content.count + count, reservesWholeFile ? knownSize : 2 * content.count)
                 try requireMemory(room, toRead: name)
                 content.reserveCapacity(room)
+                content.adviseHugePages()
             }
             content += block[..<count]
             if content.count > limit { throw refusal("more than \(limit) bytes") }
@@ -114,13 +120,19 @@ public struct TextLines: Sendable {
 
     /// The number of lines, whichever kind of line break the text uses. The count may be too high by one.
     package static func lineCount(of bytes: ArraySlice<UInt8>) -> Int {
-        var lineFeeds = 0
-        var carriageReturns = 0
-        for byte in bytes {
-            lineFeeds &+= byte == UInt8(ascii: "\n") ? 1 : 0
-            carriageReturns &+= byte == UInt8(ascii: "\r") ? 1 : 0
+        func count(_ wanted: UInt8) -> Int {
+            unsafe bytes.withUnsafeBytes { text in
+                var rest = unsafe text
+                var found = 0
+                while let start = rest.baseAddress, let match = unsafe memchr(start, Int32(wanted), rest.count) {
+                    unsafe rest = unsafe UnsafeRawBufferPointer(
+                        rebasing: rest[(UnsafeRawPointer(match) - start + 1)...])
+                    found += 1
+                }
+                return found
+            }
         }
-        return max(lineFeeds, carriageReturns) + 1
+        return max(count(UInt8(ascii: "\n")), count(UInt8(ascii: "\r"))) + 1
     }
 
     /// Text from a file in quotes, for errors. Long text is cut off.

@@ -13,3 +13,11 @@ extension Page {
         unsafe madvise(base + unalignedBytes, (memory.count - unalignedBytes) / hugeBytes * hugeBytes, MADV_HUGEPAGE)
     }
 }
+
+extension Array {
+    /// Asks for huge pages in the capacity that the array has reserved.
+    package mutating func adviseHugePages() {
+        let bytes = capacity * MemoryLayout<Element>.stride
+        unsafe withUnsafeMutableBytes { unsafe Page.adviseHuge(within: .init(start: $0.baseAddress, count: bytes)) }
+    }
+}

@@ -91,12 +91,20 @@ def tau(records: Sequence[Record], ax: Any) -> Any:
             "x: found no tau above 0 in these runs, expected an asynchronous algorithm with 2 or more workers"
         )
     ax = _comparison.axes(ax)
+    has_long_tail = any(map(_has_long_tail, histograms.values()))
     for name, counts in histograms.items():
-        edges = _edges(counts)
+        edges = _growing_edges(counts) if has_long_tail else _edges(counts)
         sums = np.histogram(list(counts), edges, weights=list(counts.values()))[0]
         ax.stairs(sums / sum(counts.values()) / np.diff(edges), edges, label=name)
-    ax.set(xlabel="tau", ylabel="share of the updates")
-    ax.locator_params(axis="x", integer=True)
+    if has_long_tail:
+        ax.set_xscale("symlog", linthresh=10)
+        ax.xaxis.set_major_formatter("{x:g}")
+        ax.set(
+            xlim=-0.5, yscale="log", xlabel="tau", ylabel="share of the updates per tau"
+        )
+    else:
+        ax.set(xlabel="tau", ylabel="share of the updates")
+        ax.locator_params(axis="x", integer=True)
     return _comparison.with_legend(ax)
 
 
@@ -110,11 +118,28 @@ def _pooled(records: Sequence[Record]) -> Counter[int]:
     return counts
 
 
-def _edges(counts: Counter[int]) -> Any:
-    """The edges of equal bins that hold all but the stalest thousandth of the updates."""
+def _quantile(counts: Counter[int], share: float) -> int:
     taus = sorted(counts)
     shares = np.cumsum([counts[tau] for tau in taus]) / sum(counts.values())
-    most = taus[int(np.searchsorted(shares, 0.999))]
+    return taus[int(np.searchsorted(shares, share))]
+
+
+def _has_long_tail(counts: Counter[int]) -> bool:
+    """Whether equal bins would put most updates into the first one or two."""
+    return _quantile(counts, 0.999) > 25 * (_quantile(counts, 0.5) + 1)
+
+
+def _growing_edges(counts: Counter[int]) -> Any:
+    """The edges of bins that each grow by a third, and hold all updates."""
+    edges, most = [0], max(counts)
+    while edges[-1] <= most:
+        edges.append(edges[-1] + max(1, edges[-1] // 3))
+    return np.array(edges) - 0.5
+
+
+def _edges(counts: Counter[int]) -> Any:
+    """The edges of equal bins that hold all but the stalest thousandth of the updates."""
+    most = _quantile(counts, 0.999)
     width = most // _MOST_BINS + 1
     return np.arange(0, most + width + 1, width) - 0.5
 

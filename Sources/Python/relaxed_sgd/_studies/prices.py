@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from .. import _library as c
-from .._comparison import Record
+from .._comparison import Record, is_of_log
 from .._keywords import respell
 
 Row = dict[str, Any]
@@ -69,5 +69,6 @@ def _groups(records: Sequence[Record]) -> dict[str, list[int]]:
     groups = defaultdict(list)
     for place, own in enumerate(identities):
         words = (f"{key} {own.get(key) or 'default'}" for key in sorted(differing))
-        groups[", ".join(words)].append(place)
+        if not is_of_log(records[place]):
+            groups[", ".join(words)].append(place)
     return groups

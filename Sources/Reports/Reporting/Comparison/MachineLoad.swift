@@ -40,14 +40,15 @@ package struct MachineLoad: Sendable {
     }
 
     /// The load during runs that differ only in their seeds. Workers that share cores interrupt each other, so they
-    /// show no load.
+    /// show no load. Neither do workers that sleep while a host program computes.
     init(during runs: [RunRecord]) {
-        let longEnough = runs.filter { run in
+        let telling = runs.filter { run in
+            if run.has(.waitsForHost) { return false }
             let wakeUps = Double(run.settings.workers) * Double(max(1, run.settings.epochs))
             let interruptions = Double(run.staleness.parts?.interruptedUpdates ?? 0)
             return run.seconds >= Self.shortestBusySeconds || interruptions > 3 * wakeUps
         }
-        let shares = runs.contains(where: \.workersTookTurns) ? [] : longEnough.compactMap(\.staleness.interruptedShare)
+        let shares = runs.contains(where: \.workersTookTurns) ? [] : telling.compactMap(\.staleness.interruptedShare)
         self.init(
             mean: SampleMean(runs.compactMap(\.loadOfOthers))?.value ?? 0, worst: Estimate(any: shares)?.mean ?? 0)
     }

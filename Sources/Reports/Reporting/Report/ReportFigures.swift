@@ -16,19 +16,20 @@ package struct ReportFigures: Sendable {
     let timelines: [(title: String, timeline: Timeline, isRing: Bool)]
 
     /// Throws if the runs differ in their training rows, test rows or objective, because their losses cannot be
-    /// compared.
+    /// compared. A log has no losses, so it fits any runs.
     package init(_ records: [StoredRecord]) throws(InputError) {
         self.records = records
         let runs = records.flatMap { record in record.runs.map { (run: $0, path: record.path) } }
+        let first = runs.first { !$0.run.isOfLog }
         for (run, path) in runs {
             // `keptPoint` is the index of the evaluation whose model the run returned.
             guard run.points.indices.contains(run.keptPoint) else {
                 throw InputError(at: path, found: "a run without its kept point", expected: "a record of training runs")
             }
-            if let difference = run.difference(from: runs[0].run) {
+            if let first, !run.isOfLog, let difference = run.difference(from: first.run) {
                 throw InputError(
                     at: path, found: "runs on \(difference.found)",
-                    expected: "\(difference.expected), as in \(runs[0].path): their losses cannot be compared")
+                    expected: "\(difference.expected), as in \(first.path): their losses cannot be compared")
             }
         }
         groups = RunGroup.all(records)

@@ -64,8 +64,8 @@ extension ReportFigures {
     private var verdictOnRuns: String {
         // A real run does not compete with its own simulation, so simulations are left out.
         let simulated = ModelCheck.all(in: groups).map(\.modelled.label)
-        guard verb != "staleness",
-            let verdict = RunVerdict(groups.filter { !simulated.contains($0.label) }.map { ($0.label, $0.summary) })
+        let contestants = groups.filter { !simulated.contains($0.label) && !$0.runs[0].isOfLog }
+        guard verb != "staleness", let verdict = RunVerdict(contestants.map { ($0.label, $0.summary) })
         else { return "" }
         return verdict.lines.map { "<p class=\"verdict\">\(HTML.escaped($0.asTitle)).</p>\n" }.joined()
     }
@@ -86,7 +86,8 @@ extension ReportFigures {
         }
         // A survey compares each algorithm only with itself.
         let isSurvey = records.allSatisfy { $0.content.survey != nil }
-        return ofRecords + (isSurvey ? [] : RunWarnings.unfairDefaults(of: groups.map { $0.runs[0] })) + ofRuns
+        let trained = groups.map { $0.runs[0] }.filter { !$0.isOfLog }
+        return ofRecords + (isSurvey ? [] : RunWarnings.unfairDefaults(of: trained)) + ofRuns
     }
 
     var warningList: String {

@@ -34,10 +34,16 @@ enum SeriesNaming {
     /// Builds names from the recorded settings alone, without comparing identities.
     private static func namesFromSettings(_ runs: [RunRecord], _ settings: [RunSettings]) -> [SeriesName] {
         let networks = distinguishingNetworks(of: runs)
-        let peers = Dictionary(grouping: runs.indices) { "\(runs[$0].algorithmLabel) \(runs[$0].settings.workers)" }
-        let shownOptions = RunSettings.distinguishing(settings, peers: Array(peers.values))
+        // The settings of a log are unknown, so they distinguish nothing.
+        let trained = runs.indices.filter { !runs[$0].isOfLog }
+        let peers = Dictionary(grouping: trained.indices) { index in
+            let run = runs[trained[index]]
+            return "\(run.algorithmLabel) \(run.settings.workers)"
+        }
+        let shownOptions = RunSettings.distinguishing(trained.map { settings[$0] }, peers: Array(peers.values))
         var names = runs.indices.map {
-            SeriesName(runs[$0], network: networks[$0], options: settings[$0].parts(shownOptions))
+            let options = runs[$0].isOfLog ? [] : settings[$0].parts(shownOptions)
+            return SeriesName(runs[$0], network: networks[$0], options: options)
         }
         let keys = Set(names.flatMap(\.values.keys))
         let differingKeys = keys.filter { key in Set(names.compactMap { $0.values[key] }).count > 1 }

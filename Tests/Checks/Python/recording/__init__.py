@@ -1,0 +1,1 @@
+"""Tests of measuring staleness inside a program of the user."""
