@@ -210,7 +210,7 @@ let package = Package(
             name: "Experiments",
             dependencies: [
                 "Theory", "Training", "Collectives", "Messaging", "Losses", "DataRows", "Measurement", "Reporting",
-                "Platform",
+                "Platform", "SwitchModel",
             ],
             exclude: ["Study/README.md"], swiftSettings: cold),
         .target(

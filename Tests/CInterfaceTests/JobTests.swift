@@ -93,6 +93,10 @@ import Training
         #expect(client.finish() == 0)
         #expect(try (client.record(1)["settings"] as? [String: Any])?["workers"] as? Int == 3)
         #expect(try client.text(RELAXED_OUTPUT).contains("Staleness tau"))
+        let algorithms = try [1, 3, 5].map {
+            try (client.record($0)["settings"] as? [String: Any])?["algorithm"] as? String
+        }
+        #expect(algorithms == ["asgd", "hogwild", "ad-psgd"])
     }
 
     @Test func `the automatic step size is the problem's, or a guess with a note`() throws {

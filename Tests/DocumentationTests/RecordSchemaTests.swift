@@ -52,6 +52,7 @@ import Training
         let rival: RivalResult?
         let lossTables: [LossTable]?
         let delaysOfRepeats: [[UInt64]]?
+        let updatesOfTauRun: Int?
         let unfinished: String?
         let traits: [String]?
         let cacheLines: RunRecord.CacheLines?

@@ -40,7 +40,7 @@ package final class RunSection: OptionSection {
             soughtAs: ["algo", "method"],
             help: [
                 .train: algorithmHelp + "chosen from the data.",
-                .staleness: algorithmHelp + "asgd,hogwild.",
+                .staleness: algorithmHelp + "asgd,hogwild, and ad-psgd for its tau and speed only.",
                 .theory: "Algorithms, separated by commas. Default: seven that cover all theorems.",
                 .advise: "Compare only these algorithms, such as csgd,diloco:period=500.",
                 .benchCollectives: "The collectives to time, separated by commas.",
@@ -176,7 +176,9 @@ package final class RunSection: OptionSection {
             ]))
 
     package let targetAccuracy = number(
-        "target-accuracy", "share", "Stop at this accuracy, such as 0.95.", .training, OptionTraits(rare: true),
+        "target-accuracy", "share", "Stop at this accuracy, such as 0.95.", .training,
+        OptionTraits(
+            rare: true, help: [.staleness: "Stop at this accuracy. It needs --repeats 0: a study's target is a loss."]),
         expected: "a share above 0 and at most 1, such as 0.95"
     ) { $0 > 0 && $0 <= 1 }
 

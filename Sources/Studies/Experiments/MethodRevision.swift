@@ -14,7 +14,7 @@ struct MethodRevision: Sendable {
     private let number: Int
     private let isUsed: @Sendable (RunRequest, RunNeeds) -> Bool
 
-    private static let study = MethodRevision(name: "staleness studies", number: 2) { run, _ in run.isOfStudy }
+    private static let study = MethodRevision(name: "staleness studies", number: 3) { run, _ in run.isOfStudy }
     private static let others = [
         MethodRevision(name: "default step sizes", number: 2) { run, _ in
             (run.options.stepSize.start == nil && run.survey == nil) || run.hasPilot

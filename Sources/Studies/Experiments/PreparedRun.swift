@@ -73,6 +73,8 @@ public struct PreparedRun: Sendable {
     private(set) var tuner: StepSizeTuner?
     /// The result of the search for the step size.
     private var tuning: StepSizeTuning?
+    /// The staleness that a study has measured for this run's record, in a run of its own.
+    var tauRun: TauRun?
 
     /// Whether a pilot, a search by short trial runs, has yet to find the step size.
     package private(set) var awaitsPilot = false
@@ -403,6 +405,7 @@ public struct PreparedRun: Sendable {
     /// Returns `record` with the notes and with the choices that were made before the run.
     private func completed(_ record: RunRecord) -> RunRecord {
         var record = labelled(record)
+        if let tauRun { record.adopt(tauRun) }
         record.theory = theory
         record.defaults = origin.defaults
         let pilotFigure = pilot?.figure(

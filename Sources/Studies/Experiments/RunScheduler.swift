@@ -193,14 +193,17 @@ final class RunScheduler {
         }
     }
 
-    /// The first run starts even after a stop request, so that there is always a record and a model.
+    /// The first run starts even after a stop request, so that there is always a record and a model. So does a run
+    /// whose tau is already measured, because only its record can show that.
     private func mayStart(_ job: Job, _ call: Call) -> Bool {
-        !call.stop.isRequested || (!job.isTrial && records.allSatisfy { $0 == nil })
+        guard call.stop.isRequested else { return true }
+        let hasTau = runs[job.index].tauRun != nil && !runs[job.index].callsHost
+        return !job.isTrial && (hasTau || records.allSatisfy { $0 == nil })
     }
 
     /// Executes the jobs. Those whose results do not depend on the machine's load run concurrently.
     private func make(_ jobs: [Job], _ call: Call) throws {
-        let width = jobs.map { runs[$0.index] }.width(most: call.mostAtOnce)
+        let width = call.stop.isRequested ? 1 : jobs.map { runs[$0.index] }.width(most: call.mostAtOnce)
         var together: [Job] = []
         for job in jobs where mayStart(job, call) {
             if width > 1 && run(job).isIndependentOfLoad { together.append(job) } else { try makeAlone(job, call) }

@@ -27,6 +27,8 @@ package struct AlgorithmChoice {
     /// The algorithms to use if the user names none. A staleness study runs all of them. Training picks one, depending
     /// on whether the rows are sparse.
     private var defaultAlgorithms: [Algorithm]
+    /// The default algorithms of a staleness study that must not make it fail. Each is left out if it cannot run.
+    let optional: [(algorithm: Algorithm, isOnlyTimed: Bool)]
     /// The purpose whose default algorithms apply. With `--with-train`, a staleness study adds those of `.training`.
     let purpose: RunPurpose
     /// Notes on the default algorithms that a staleness study omits, because they do not support a given setting.
@@ -54,6 +56,8 @@ package struct AlgorithmChoice {
         defaultAlgorithms = candidates.filter { SettingUse.firstUnsupported([$0], given) == nil }
         let notes = Self.notes(onOmitting: candidates, given: given, denseStepSetting: denseStepSetting)
         omissionNotes = purpose == .staleness && named == nil ? notes : []
+        let hostedHogwild = isHosted ? [(Algorithm(Hogwild.self), false)] : []
+        optional = purpose == .staleness && named == nil ? hostedHogwild + [(Algorithm(ADPSGD.self), true)] : []
         let isDefaultTraining = named == nil && purpose == .training
         onlyWeightDecayExcludesHogwild =
             isDefaultTraining && considersHogwild && optimizer == .sgd && given.contains(.weightDecay)
@@ -69,16 +73,22 @@ package struct AlgorithmChoice {
     private static func notes(onOmitting candidates: [Algorithm], given: Set<Setting>, denseStepSetting: Setting?)
         -> [String]
     {
-        func reason(against algorithm: Algorithm) -> String? {
-            SettingUse.firstUnsupported([algorithm], given).map { "it cannot use \($0.setting)" }
-        }
         let notes = candidates.compactMap { algorithm in
-            reason(against: algorithm).map { "\(algorithm.name) is left out, because \($0)" }
+            reason(against: algorithm, given: given).map { "\(algorithm.name) is left out, because \($0)" }
         }
         guard let denseStepSetting else { return notes }
         let onlyByName = "with \(denseStepSetting) it runs only if \(Setting.algorithm) names it"
-        return notes + ["hogwild is left out, because " + (reason(against: Algorithm(Hogwild.self)) ?? onlyByName)]
+        return notes + [
+            "hogwild is left out, because " + (reason(against: Algorithm(Hogwild.self), given: given) ?? onlyByName)
+        ]
     }
+
+    private static func reason(against algorithm: Algorithm, given: Set<Setting>) -> String? {
+        SettingUse.firstUnsupported([algorithm], given).map { "it cannot use \($0.setting)" }
+    }
+
+    /// Why the given settings rule out `algorithm`; nil if they do not.
+    func reason(against algorithm: Algorithm) -> String? { Self.reason(against: algorithm, given: given) }
 
     /// Throws if the algorithms that the user named cannot use a given setting.
     private func check(_ named: [Algorithm], clock: ClockKind) throws(InputError) {

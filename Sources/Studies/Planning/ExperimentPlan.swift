@@ -215,6 +215,7 @@ package struct ExperimentPlan {
                 series.append((loaded, byAlgorithm[number]))
             }
         }
+        notes += try addOptionalAlgorithms(beside: possible.map { $0[0][0] }, of: loaded)
         notes += loaded.studyNotes
         notes += possible.flatMap { $0[0][0].placement.notices }
         notes += loaded.notes(on: byCount[most, default: []].map { $0[0] })

@@ -260,6 +260,15 @@ package struct VariantData {
         return other
     }
 
+    /// The same variant, if the study measures only its tau and its speed. It searches for no step size.
+    var onlyTimed: VariantData {
+        var other = self
+        other.request.isOnlyTimed = true
+        other.request.tuning = nil
+        other.request.stepSizeChoice = request.schedule.map { .given($0) }
+        return other
+    }
+
     /// The default number of epochs. It differs from `usual` if the data or a study needs another number of updates.
     private func epochs(usual: Int, batchSize: Int) -> Int {
         if request.algorithms.purpose == .training {
@@ -338,7 +347,8 @@ package struct VariantData {
         if request.purpose == .staleness, includesOneWorker {
             // Probes are extra evaluations that time the speed-up over one worker. That time varies much between runs,
             // and a program's own model may be slow to evaluate. So such a model gets them only with several seeds.
-            let isWorthwhile = request.problem == nil || request.seeds.count >= StudyReport.seedsForTimeToLoss
+            let isAffordable = request.problem == nil || request.seeds.count >= StudyReport.seedsForTimeToLoss
+            let isWorthwhile = isAffordable && !request.measuresOnlySpeed
             run.options.attached.probing = isWorthwhile ? .forSpeedUp : .forSpeedUpWithoutProbes
         }
         run.options.attached.isOnlyRun =
@@ -412,6 +422,7 @@ package struct VariantData {
         run.origin.defaults = ChosenDefaults(
             cores: request.clock.hasWorkersElsewhere ? nil : coresOfDefaults, hasAutomaticAlgorithm: automatic != nil,
             shortening: shortening)
+        if request.isOnlyTimed { run.origin.defaults?.isOnlyTimed = true }
         // List the defaults that apply only with a pilot. A command that repeats the run without one must give them.
         guard hasPilot else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs

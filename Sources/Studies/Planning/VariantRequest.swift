@@ -54,6 +54,8 @@ package struct VariantRequest {
     package var repeats: Int?
     /// Whether a staleness study measures only tau and the speeds.
     package var isQuick = false
+    /// Whether a study has added the algorithm only for its tau and its speed.
+    var isOnlyTimed = false
     /// Whether the model is the neural network that a study trains on the bundled data: see `ExampleStudy`.
     var isExample = false
     /// The clock of the budget, and the memory that the process can still use. Tests supply their own.
@@ -176,6 +178,7 @@ package struct VariantRequest {
         if purpose == .staleness {
             options.needsStaleness = !algorithm.asksForFastestLayout
             options.attached.countsTauWhileAllTrain = epochs == nil
+            options.attached.leavesOutStartUp = epochs == nil && measuresOnlySpeed
         }
         options.exchange = commonOptions.exchange.applying(
             to: algorithm, among: algorithms.named ?? [], own: algorithms.focus?.own ?? [])

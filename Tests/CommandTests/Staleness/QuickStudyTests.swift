@@ -49,7 +49,7 @@ import Training
         request.now = steppingClock(by: 1e-3)
         let study = try request.run()
         #expect(
-            study.rows.count == 4
+            study.rows.count == 6
                 && study.rows.allSatisfy { $0.speedUp != nil && $0.meanTau != nil && $0.sooner == nil })
         request.repeats = 2
         #expect(throws: InputError.self) { try request.run() }

@@ -101,7 +101,7 @@ import Testing
         let rows = [
             "asgd 1 0.50x 1.00x 2.00x later 2 0.20x 1.00x 5.00x later",
             "hogwild 1 1.00x 1.00x best single worker 2 0.40x 1.00x 2.50x later",
-            "Hogwild with replicas 2 1.80x ± 0.10 1.20x 1.50x ± 0.08 sooner, undecided",
+            "Hogwild with replicas 2 1.80x ± 0.10 1.20x undecided: 0.87x to 2.6x",
         ]
         #expect(answer(runs).contains(rows.joined(separator: " ")), "\(StudyReport(runs).text)")
         #expect(abs((StudyReport(runs).rows[1].speedOverBaseline ?? 0) - 0.2) < 1e-9)
@@ -144,11 +144,11 @@ import Testing
 
     @Test(arguments: [
         (
-            [26.0, 26, 26, 26, 27, 117, 117], "1.50x sooner",
+            [26.0, 26, 26, 26, 27, 117, 117], "undecided: 1.50x or 0.50x",
             "of 26 ns between the cores. In 1 other timing, it was 120 ns. That multiplied the speed at N = 2 by 0.33 (asgd)."
         ),
         (
-            [26, 26, 117, 117, 117, 118, 117], "2.00x later",
+            [26, 26, 117, 117, 117, 118, 117], "undecided: 0.50x or 1.50x",
             "of 120 ns between the cores. In 1 other timing, it was 26 ns. That multiplied the speed at N = 2 by 3.0 (asgd)."
         ),
         ([26, 26, 26, 26, 26, 26, 30], "1.50x sooner", "of 26 ns between the cores. 2 workers"),
@@ -159,15 +159,57 @@ import Testing
             "was 26 ns to 120 ns. The speeds mix"
         ),
     ]) func `if the cores are moved, the more frequent distance counts`(probes: [Double], cell: String, note: String) {
+        let runs = timed(probes.dropFirst().map { $0 < 50 ? 1.5 : 0.5 }, between: probes)
+        #expect(answer(runs).contains(cell) && answer(runs).contains(note), "\(answer(runs))")
+    }
+
+    /// One and two workers of `asgd`, with a speed-up for each round. `probes` has the nanoseconds of a cache line
+    /// before the first round, and after each.
+    private func timed(_ speedUps: [Double], between probes: [Double]) -> [RunRecord] {
         var runs = Array(records([1, 2], alternative: RaceResult()).prefix(2))
         for index in runs.indices {
-            runs[index].race?.singleSpeeds = Array(repeating: 1e7, count: 6)
-            runs[index].race?.ownSpeeds = probes.dropFirst().map { index == 0 ? 1e7 : $0 < 50 ? 1.5e7 : 5e6 }
+            runs[index].race?.singleSpeeds = speedUps.map { _ in 1e7 }
+            runs[index].race?.ownSpeeds = speedUps.map { index == 0 ? 1e7 : 1e7 * $0 }
             runs[index].race?.lineSpans = zip(probes, probes.dropFirst()).map {
                 LineSpan(beforeSeconds: 1e-9 * $0, afterSeconds: 1e-9 * $1)
             }
         }
-        #expect(answer(runs).contains(cell) && answer(runs).contains(note), "\(answer(runs))")
+        return runs
+    }
+
+    @Test(arguments: [(1.02, 1.01, "same, within 10%"), (0.97, 1.05, "same, within 20%")])
+    func `a tie has no direction`(speedUp: Double, noise: Double, cell: String) {
+        let runs = records([1, 2], alternative: race(speedUp: speedUp, noise: noise))
+        #expect(answer(runs).contains("1.00x \(cell)") && !answer(runs).contains("undecided"), "\(answer(runs))")
+        #expect(StudyReport(runs).alternatives[0].verdict == "same")
+    }
+
+    @Test(arguments: [0.8, 1.04, 1.5]) func `an undecided result shows an interval around 1`(speedUp: Double) throws {
+        let runs = records([1, 2], alternative: race(speedUp: speedUp, noise: 1.2))
+        let shown = try #require(answer(runs).firstMatch(of: #/undecided: ([\d.]+)x to ([\d.]+)x/#))
+        let row = StudyReport(runs).alternatives[0]
+        let (low, high) = (try #require(row.soonerIntervalLow), try #require(row.soonerIntervalHigh))
+        #expect(low < 1 && high > 1 && row.verdict == "undecided")
+        #expect(abs((Double(shown.1) ?? 0) / low - 1) < 0.03 && abs((Double(shown.2) ?? 0) / high - 1) < 0.03)
+    }
+
+    @Test(arguments: [(2.0, "sooner", false), (1.1, "sooner", false), (0.9, "undecided", true)])
+    func `another distance leaves a verdict open only if it reverses it`(moved: Double, verdict: String, isNamed: Bool)
+    {
+        let runs = timed([1.5, 1.5, 1.5, 1.5, 1.2, moved], between: [26, 26, 26, 26, 26, 117, 117])
+        let row = StudyReport(runs).rows[1]
+        #expect(row.verdict == verdict && (row.soonerAtOtherLatency != nil) == isNamed)
+        let both = "their speed-up was 1.50x at a cache-line latency of 26 ns, and 0.90x at 120 ns."
+        #expect(answer(runs).contains(both) == isNamed, "\(answer(runs))")
+    }
+
+    /// The other distance doubles the speed. The interval of the rows spans a factor of 1.7 or of 8.
+    @Test(arguments: [(0.1, "because their speed-up was 1.20x at"), (0.4, "because the rows that they need vary")])
+    func `the advice names the largest doubt`(noise: Double, text: String) {
+        var runs = timed([1.2, 1.2, 1.2, 1.2, 1.8, 2.4], between: [117, 117, 117, 117, 117, 26, 26])
+        runs[1].race?.own?.seeds = 8
+        runs[1].race?.own?.resampledRows = [exp(-noise), 1, exp(noise)]
+        #expect(answer(runs).contains(text), "\(answer(runs))")
     }
 
     @Test(arguments: [(1.8, "are"), (1.52, "may be")]) func `if sharing pays, that comes before a better alternative`(

@@ -97,7 +97,7 @@ import Testing
     @Test(arguments: ["", "--algorithm asgd,gradient-aggregation,dsgd,local-sgd"])
     func `single workers that make the same steps share their trials`(algorithms: String) throws {
         let rows = try study("data \(algorithms) --workers 1,2 --epochs 2 --batch-size 4 --repeats 1").rows
-        let singles = rows.filter { $0.workers == 1 }
+        let singles = rows.filter { $0.workers == 1 && $0.algorithm != "ad-psgd" }
         #expect(singles.allSatisfy { $0.rowsNeeded == 1 })
         // Each configuration of two workers has its own table, and so has the alternative.
         let tables = try runs().flatMap { $0["lossTables", as: [Any].self] ?? [] }
@@ -123,6 +123,12 @@ import Testing
         #expect(
             text.contains("needs \(Quantity.fixed(rows[0].rowsToTarget ?? 0, decimals: 0)) rows")
                 && !text.contains("stopped after"), "\(text)")
+    }
+
+    @Test func `an accuracy is refused as the target, and only stops runs that are not compared`() throws {
+        let line = "data --algorithm asgd --workers 1,2 --epochs 4 --step-size 0.1 --target-accuracy 0.6"
+        try expectRefusal("staleness \(line)", in: workspace, ["--target-accuracy", "--target-loss", "--repeats 0"])
+        #expect(try study("\(line) --repeats 0", clock: "").text.contains("stopped after"))
     }
 
     @Test func `without a gain there is no sooner`() throws {
@@ -179,7 +185,7 @@ import Testing
     @Test func `an alternative has a row, unless the algorithms are named`() throws {
         let (text, rows) = try study("data --workers 1,2,4 --epochs 1 --batch-size 2 --repeats 1")
         let alternative = try #require(try decode(File.self, workspace.text("record")).rivals?.first)
-        #expect(try rows.map(\.algorithm) == ["asgd", "asgd", "asgd"] && runs().count == 3)
+        #expect(try rows.prefix(4).map(\.algorithm) == ["asgd", "asgd", "asgd", "ad-psgd"] && runs().count == 6)
         #expect(alternative.workers == 4 && abs((alternative.speedUp ?? 0) - 4) < 0.01 && alternative.sooner != nil)
         #expect(alternative.meanTau == nil && alternative.loss == nil && text.contains("synchronous SGD 4 4.00x"))
         #expect(alternative.baseline == "asgd" && rows[0].sooner == 1)

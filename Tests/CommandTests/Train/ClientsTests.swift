@@ -65,7 +65,7 @@ import Testing
         let runs = try workspace.runs("\(table) --hold-out 5 --epochs 1 --sweep partition=by:site,by:y")
         #expect(runs.map { $0["partition.rows"] } == [[16, 136, 7, 1], [80, 80]])
         let counts = try workspace.runs("staleness" + table.dropFirst(5) + " --partition by:site --epochs 1")
-        #expect(counts.map { $0["settings.workers"] } == [4])
+        #expect(counts.map { $0["settings.workers"] } == [4, 4])
     }
 
     @Test(arguments: ["gradient-aggregation", "asgd", "saga", "local-sgd", "diloco", "dsgd", "d2", "ad-psgd"])

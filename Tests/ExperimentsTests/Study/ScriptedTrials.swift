@@ -24,6 +24,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     /// All that a record file would hold.
     struct Record: Equatable {
         var lengths: [Int: Double] = [:]
+        var rowsOfTauRuns: [Int: Double] = [:]
         var steps: [Int: Double] = [:]
         var repeats: [Int: Int] = [:]
         var baselineSteps: [Int: Double] = [:]
@@ -55,6 +56,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var slowdown = (ofTrials: 1.0, ofOthers: 1.0)
     /// The nanoseconds of a cache line before the first round of timings, and after each. Default: none is timed.
     var lineNanoseconds: [Double] = []
+    /// The factor on a configuration's speed in each round of timings.
+    var speedFactor: (_ config: Int, _ round: Int) -> Double = { _, _ in 1 }
     /// The cores that other programs and the free memory allow. Further trials wait for one of them.
     var usableCores = Int.max
     /// Trials for which this is true end with an error.
@@ -70,6 +73,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     private(set) var events: [(name: String, seconds: Double)] = []
     /// When each configuration first had its rows to the target in the record.
     private(set) var secondsOfAnswers: [Int: Double] = [:]
+    /// When each configuration first and last asked for trials, apart from those that measure its pace.
+    private(set) var secondsOfTrials: [Int: ClosedRange<Double>] = [:]
     private(set) var seconds = 0.0
     private var hasLengths = false
 
@@ -155,7 +160,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     func progress(of config: Config) -> ConfigProgress {
         let hasRun = record.lengths[config.number] != nil
         return ConfigProgress(
-            awaitsStep: !hasRun, isTuned: record.steps[config.number] != nil,
+            awaitsStep: !hasRun, lacksRuns: !hasRun, isTuned: record.steps[config.number] != nil,
             passOverRows: hasRun ? script[config.number].passOverRows : 0,
             repeatCount: hasRun ? record.repeats[config.number] ?? 0 : nil,
             lacksControls: hasRun && !record.controls.contains(config.number),
@@ -172,6 +177,9 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
                 let first = cores.indices.min { cores[$0] < cores[$1] } ?? 0
                 cores[first] += secondsOfRun(order.config.number, rows: trial.place.rows)
             }
+        }
+        for number in orders.filter({ $0.config.losses.pace != nil }).map(\.config.number) {
+            secondsOfTrials[number] = (secondsOfTrials[number]?.lowerBound ?? seconds)...seconds
         }
         let spent = Result { try spend(kind, seconds: cores.max() ?? 0) }
         return orders.map { order in
@@ -196,14 +204,21 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     ) {
         let pace = script[config.number].secondsPerRow
         try spend("timing", runs: 1, of: config.number, rows: min(rows, (seconds ?? .infinity) / pace))
-        if forSpeed { timingsOfSpeed[config.number, default: 0] += 1 }
-        return (1, pace, forSpeed ? nil : measuredDelays)
+        guard forSpeed else { return (rows, rows * pace, measuredDelays) }
+        timingsOfSpeed[config.number, default: 0] += 1
+        return (speedFactor(config.number, config.speeds.count), pace, nil)
     }
 
     func watchingDistance(during round: () -> Void) -> LineSpan? {
         round()
         guard lineNanoseconds.count > 1 else { return nil }
         return LineSpan(beforeSeconds: 1e-9 * lineNanoseconds.removeFirst(), afterSeconds: 1e-9 * lineNanoseconds[0])
+    }
+
+    func measureTau(of config: Config, rows: Double) throws {
+        guard record.lengths[config.number] == nil else { return }
+        try spend("tau", runs: 1, of: config.number, rows: rows)
+        record.rowsOfTauRuns[config.number] = rows
     }
 
     func makeRuns(of configs: [Config]) {

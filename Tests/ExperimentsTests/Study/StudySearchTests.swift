@@ -78,7 +78,7 @@ import Testing
     }
 
     /// The cores are moved during one round, so that round and all before it do not count.
-    @Test(arguments: [(0, 6), (1, 7), (3, 9), (6, 12)])
+    @Test(arguments: [(0, 12), (1, 13), (3, 15), (6, 18)])
     func `rounds at another distance are replaced`(nearProbes: Int, rounds: Int) throws {
         trials.lineNanoseconds = Array(repeating: 26, count: nearProbes) + Array(repeating: 117, count: 20)
         try trials.study()

@@ -39,6 +39,7 @@ import Testing
                 asgd     17       16.0   16     16                                  ██
                                                tau  0   2   4   6   8   10  12  14    17+
                 N is the number of workers, and ± a standard error. A dot is a very low bar.
+                  Each histogram has 50 to 1,000 updates.
 
                 """)
     }

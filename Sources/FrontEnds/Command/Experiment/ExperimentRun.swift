@@ -244,6 +244,7 @@ final class ExperimentRun {
         for error in failures.dropLast() { Relaxed.say(error) }
         if let last = failures.last { throw last }
         if wasCutShort { throw Interruption.exitCode }
+        let records = records.filter { !$0.isOnlyTimed }
         let usable = records.filter { $0.status != .diverged && $0.status != .unchanged }
         try Interruption.endOfRuns(grid.swept.isEmpty || usable.isEmpty ? records : usable)
     }

@@ -8,6 +8,8 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     package let hasAutomaticAlgorithm: Bool
     /// How the time budget of `relaxed staleness` has shortened the run; nil if it has not.
     package let shortening: Shortening?
+    /// True if a study has added this algorithm only for its tau and its speed; otherwise nil.
+    package var isOnlyTimed: Bool?
 
     package struct Shortening: Codable, Sendable, Equatable {
         /// The most epochs of a run.
@@ -26,7 +28,7 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
 
     /// The keys must not change, because records of released versions use them.
     private enum CodingKeys: String, CodingKey {
-        case cores, shortening
+        case cores, shortening, isOnlyTimed
         case hasAutomaticAlgorithm = "isPlain"
     }
 
@@ -35,4 +37,9 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
         self.cores = cores
         self.hasAutomaticAlgorithm = hasAutomaticAlgorithm
     }
+}
+
+extension RunRecord {
+    /// Whether a study has made this run only for its tau and its speed. It is untuned, so its loss means little.
+    package var isOnlyTimed: Bool { defaults?.isOnlyTimed == true }
 }

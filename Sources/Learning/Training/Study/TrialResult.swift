@@ -1,7 +1,7 @@
 // Makes the trial runs for the searches of a study. Any one thread may use this code.
 
 package import Losses
-internal import Measurement
+package import Measurement
 package import Platform
 
 /// The result of a trial: a run that makes no record, and evaluates at most its final model.
@@ -12,8 +12,8 @@ package struct TrialResult: Sendable {
     package let seconds: Double
     /// The loss on the requested rows. It is not finite if the run has diverged, or if none were requested.
     package let loss: Double
-    /// Pairs of a tau and its count; nil if tau was not counted.
-    package private(set) var delays: [[UInt64]]?
+    /// The number of updates and their staleness, without a fitted distribution; nil if tau was not counted.
+    package private(set) var tau: TauRun?
     /// The time of a minibatch on a modelled clock.
     package private(set) var computeSeconds: Double?
 
@@ -57,7 +57,8 @@ extension TrialResult {
         rows = pass.rows
         seconds = pass.seconds - pass.setUpSeconds
         loss = pass.loss ?? .infinity
-        delays = pass.result.staleness.countsTau ? pass.result.staleness.all.histogram : nil
+        tau = pass.result.staleness.countsTau ? TauRun(pass.result.staleness, updates: pass.updates) : nil
+        tau?.staleness.note(pass.result.places, cpuCount: Affinity.processCPUCount)
         computeSeconds = pass.result.exchange?.computeSeconds
     }
 }

@@ -30,7 +30,7 @@ struct RaceVerdict {
         configs.filter { $0.race?.omission != nil && !$0.wasOnlyTimed }.grouped(by: \.race?.omission).map { group in
             let titles = group.titles(among: configs)
             let named = " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
-            let which = group.count == configs.count ? "" : named
+            let which = group.count == configs.count(where: { !$0.wasOnlyTimed }) ? "" : named
             return "The time to a good model is unknown\(which): \(group[0].race?.omission ?? "")."
         }
     }

@@ -58,8 +58,9 @@ package struct StalenessSpeedUps {
     }
 
     /// The target loss that a run sets for others. It is the run's final loss, plus the share `slack` of its loss
-    /// reduction. Nil if the loss did not fall.
+    /// reduction. Nil if the loss did not fall, or if the run was only timed.
     private static func goal(of run: RunRecord) -> Double? {
+        if run.isOnlyTimed { return nil }
         let initialLoss = run.points[0].loss
         let finalLoss = run.kept.loss
         return finalLoss < initialLoss && run.status != .diverged ? finalLoss + slack * (initialLoss - finalLoss) : nil

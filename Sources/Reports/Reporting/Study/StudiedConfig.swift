@@ -7,7 +7,7 @@ import Platform
 ///
 /// The names in a study's code use these terms:
 /// - single: a run with one worker.
-/// - long run: the run that measures a configuration's tau and final loss.
+/// - long run: the run that makes a configuration's record. Its tau may come from a `TauRun`.
 /// - repeat: a long run with another seed, together with its twins and its own run of one worker (`baseline`).
 /// - twin: a copy of a run with fresh gradients.
 /// - excess loss: the loss over that of one worker on equally many rows. Records call it `price`.
@@ -108,8 +108,9 @@ struct StudiedConfig {
     }
     /// Whether this alternative is Hogwild with replicas. The other kind is synchronous SGD.
     var hasReplicas: Bool { isAlternative && algorithm.contains("layout=") }
-    /// Whether this alternative was only timed, because it was faster at other N.
-    var wasOnlyTimed: Bool { race?.omission == RaceResult.notFastest }
+    /// Whether the study only wanted its speed: it is gossip that nobody has named, or an alternative that was faster
+    /// at other N.
+    var wasOnlyTimed: Bool { isAlternative ? race?.omission == RaceResult.notFastest : record.isOnlyTimed }
     /// Whether the study wanted this configuration's time to the target, and has none.
     var lacksTimeToTarget: Bool { workers > 1 && timeToTarget?.speedUp == nil && !wasOnlyTimed }
     /// Whether each worker keeps its own state of the optimizer, while the run of one worker has a single state.
@@ -199,7 +200,7 @@ struct StudiedConfig {
 
     /// The loss over that of one worker. Without repeats that have a baseline, it compares the runs themselves.
     var excessLoss: LossChange? {
-        if runs.contains(where: \.lacksTuning) { return nil }
+        if wasOnlyTimed || runs.contains(where: \.lacksTuning) { return nil }
         if hasBaselines { return hasZeroLoss ? nil : repeats.price }
         guard workers > 1 else { return nil }
         return LossChange(
@@ -315,6 +316,9 @@ struct StudiedConfig {
 
     /// Pairs of a tau and its count, over the same runs as `meanTau`. A tau may have several pairs.
     var delays: [[UInt64]] { wholeRuns.flatMap(\.staleness.all.histogram).filter { $0.count == 2 } }
+
+    /// The number of updates in `delays`; nil if there are none.
+    var updatesWithTau: UInt64? { hasStaleGradients ? wholeRuns.reduce(0) { $0 &+ $1.staleness.all.count } : nil }
 
     /// The smallest tau that this share of the updates do not exceed.
     func tau(atShare share: Double) -> UInt64? {

@@ -72,30 +72,29 @@ struct StudyColumn {
                 let mark = config.hasReplayedRaces ? "~" : ""
                 return config.timeToTarget.map {
                     $0.own.isLowerBound
-                        ? "over " + mark + bound($0.rowsNeeded.value) : mark + Quantity.times($0.rowsNeeded)
+                        ? "over " + mark + Quantity.bound($0.rowsNeeded.value) : mark + Quantity.times($0.rowsNeeded)
                 }
             },
-            StudyColumn(header: "time to target", isText: true, cell: timeToTarget),
+            StudyColumn(header: "time to target", isText: true) { config in
+                guard config.wasOnlyTimed else { return Standing(config)?.cell }
+                return config.isAlternative ? "not tested; faster at other N" : "not tested"
+            },
         ]
     }
 
-    private static func bound(_ ratio: Double) -> String { Quantity.shortest(ratio, digits: 2) + "x" }
-
-    /// The cell of the time to the target, such as `1.8x ± 0.1 sooner`.
-    private static func timeToTarget(of config: StudiedConfig) -> String? {
-        if config.wasOnlyTimed { return "not tested; faster at other N" }
-        guard let timeToTarget = config.timeToTarget, let speedUp = timeToTarget.speedUp else { return nil }
-        if timeToTarget.own.isLowerBound {
-            return speedUp.value > 1
-                ? "undecided, at most \(bound(speedUp.value)) sooner" : "over \(bound(1 / speedUp.value)) later"
+    /// What the cells of `ofGains` leave unexplained.
+    static func remarks(onGainsOf configs: [StudiedConfig]) -> [String?] {
+        let names = configs.filter { !$0.isAlternative }.map(\.algorithm).distinct.joined(separator: ",")
+        // A named algorithm would get its own default batch size.
+        let onUnnamed = configs.first { $0.wasOnlyTimed && !$0.isAlternative }.map {
+            "To test \($0.algorithm), too: \(Setting.algorithm) \(names) \(Setting.batchSize) \($0.record.settings.batchSize)"
         }
-        // Simulated times can differ by less than the last digit shows.
-        if abs(speedUp.value - 1) < 0.005 && speedUp.standardError == 0 {
-            return config.workers == 1 && config.name == timeToTarget.baseline
-                ? "best single worker" : "at the same time"
-        }
-        let text = Quantity.times(speedUp.largerOverSmaller) + (speedUp.value > 1 ? " sooner" : " later")
-        return text + (speedUp.isClear || speedUp.isNearOne ? "" : ", undecided")
+        return [
+            onUnnamed,
+            configs.contains { Standing($0)?.showsInterval == true } ? Standing.meaningOfUndecided : nil,
+            configs.contains(where: \.hasReplicas) ? StudiedConfig.meaningOfReplicas : nil,
+            configs.contains(where: \.hasReplayedRaces) ? StudiedConfig.meaningOfReplayed : nil,
+        ]
     }
 
     /// The columns of the speed. `configs` decides what the legend says.
@@ -149,7 +148,7 @@ struct StudyColumn {
         ]
     }
 
-    // MARK: The runs that measured tau
+    // MARK: The long runs
 
     private static func ofRuns(_ header: String, _ meaning: String? = nil, _ cell: @escaping ([RunRecord]) -> String?)
         -> StudyColumn
@@ -169,7 +168,7 @@ struct StudyColumn {
     static func loss(like first: RunRecord) -> StudyColumn {
         StudyColumn(header: RunColumn.loss(of: first).header(for: first)) { config in
             guard let run = config.runs.first else { return nil }
-            if run.lacksTuning && run.status != .interrupted { return "untuned" }
+            if (run.lacksTuning || run.isOnlyTimed) && run.status != .interrupted { return "untuned" }
             if config.divergedRuns == config.repeatCount { return "diverged" }
             if config.divergedRuns > 0 { return "\(config.divergedRuns)/\(config.repeatCount) diverged" }
             guard let loss = config.loss, !config.repeatedLosses.isEmpty else {

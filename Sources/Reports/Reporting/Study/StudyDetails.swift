@@ -22,7 +22,7 @@ package struct StudyDetails {
             ("The shortest runs that reach the target", StudyTable(configs, StudyColumn.ofTrials, remarks: onTrials)),
             ("More on speed and staleness", StudyTable(configs, speeds + StudyColumn.ofTauInDetail)),
             (StudyTable.titleOfLaws, StudyTable(lawsOf: configs)),
-            ("The runs that measured tau", StudyTable(configs, StudyColumn.ofRuns, remarks: onRuns)),
+            ("The runs that trained a model", StudyTable(configs, StudyColumn.ofRuns, remarks: onRuns)),
             ("The models of these runs", StudyTable(configs, StudyColumn.ofScores(like: first))),
         ]
         return all.filter { !$1.configs.isEmpty }

@@ -32,6 +32,9 @@ extension Quantity {
         return text.contains(" ±") ? text.replacing(" ±", with: "x ±") : text + "x"
     }
 
+    /// A bound on a ratio, as in `2.5x`.
+    static func bound(_ ratio: Double) -> String { shortest(ratio, digits: 2) + "x" }
+
     /// `value ± standardError`, rounded to the first digit of the error. Without an error, the value has 3 digits.
     static func estimate(_ value: Double, _ standardError: Double?) -> String {
         // An error that is only rounding would give a long row of digits.

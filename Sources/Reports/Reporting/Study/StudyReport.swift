@@ -67,7 +67,7 @@ package struct StudyReport {
         let unfinished = records.lazy.compactMap(\.unfinished).first
         let reasons = [unfinished, StalenessRemarks.busyMachine(during: records)].compactMap(\.self)
         let onStudy = Paragraphs.wrapped(reasons.map { Note(warning: $0).description })
-        return isQuick ? onStudy : onStudy + TrainingTables.warning(on: records)
+        return isQuick ? onStudy : onStudy + TrainingTables.warning(on: records.filter { !$0.isOnlyTimed })
     }
 
     /// A sentence on the configurations with diverged runs, unless the findings name them all.

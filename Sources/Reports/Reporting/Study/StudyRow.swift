@@ -45,6 +45,14 @@ public struct StudyRow: Codable, Sendable {
     public let sooner: Double?
     /// The standard error of `sooner`.
     public let soonerStandardError: Double?
+    /// What `sooner` shows: `sooner`, `later`, `same` or `undecided`.
+    public let verdict: String?
+    /// The lower end of the interval that `verdict` tests: 99% if `sooner` is above 1, and otherwise 95%.
+    public let soonerIntervalLow: Double?
+    /// The upper end of that interval.
+    public let soonerIntervalHigh: Double?
+    /// The value of `sooner` at another cache-line latency, if that has made the verdict undecided.
+    public let soonerAtOtherLatency: Double?
     /// A lower bound that replaces `rowsNeeded` if the search ended before the target was reached.
     public let rowsNeededAtLeast: Double?
     /// An upper bound that replaces `sooner` if the search ended before the target was reached.
@@ -123,6 +131,11 @@ public struct StudyRow: Codable, Sendable {
         rowsNeededHigh = timeToTarget?.rowsNeeded.interval.upperBound
         sooner = timeToTarget?.speedUp?.value
         soonerStandardError = timeToTarget?.speedUp?.standardError
+        let standing = Standing(config)
+        verdict = standing.map { "\($0.outcome)" }
+        soonerIntervalLow = timeToTarget?.speedUp?.testedInterval.lowerBound
+        soonerIntervalHigh = timeToTarget?.speedUp?.testedInterval.upperBound
+        soonerAtOtherLatency = standing?.reversedSpeedUp
         rowsNeededAtLeast = isBound ? config.timeToTarget?.rowsNeeded.value : nil
         soonerAtMost = isBound ? config.timeToTarget?.speedUp?.value : nil
         rowsToTarget = timeToTarget?.own.meanRows

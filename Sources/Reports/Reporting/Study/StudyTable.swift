@@ -39,11 +39,8 @@ struct StudyTable {
         let races = RaceVerdict.all(of: configs)
         let ofTime = races.isEmpty ? StudyColumn.ofSpeed(configs) + [.stoppedAfter] : StudyColumn.ofGains
         let target = races.count == 1 ? races[0].onTarget : "Each problem has its own target."
-        let onGains = [
-            errors, races.isEmpty ? nil : "All columns compare with the best single worker. \(target)",
-            configs.contains(where: \.hasReplicas) ? StudiedConfig.meaningOfReplicas : nil,
-            configs.contains(where: \.hasReplayedRaces) ? StudiedConfig.meaningOfReplayed : nil,
-        ]
+        let onBaseline = races.isEmpty ? nil : "All columns compare with the best single worker. \(target)"
+        let onGains = [errors, onBaseline] + StudyColumn.remarks(onGainsOf: configs)
         let onTau = [
             "tau: the number of updates that a gradient has missed", errors,
             configs.contains { $0.overlap != nil } ? StudyColumn.meaningOfOverlap : nil,

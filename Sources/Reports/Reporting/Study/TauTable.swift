@@ -85,8 +85,15 @@ struct TauTable {
     private var legend: String {
         let varies = showsNames && configs.contains { $0.runs.count == 1 && !$0.record.deterministic }
         let workers = knowsWorkers ? "N is the number of workers, and ± a" : "± is a"
-        return "\(workers) standard error. A dot is a very low bar."
+        return "\(workers) standard error. A dot is a very low bar." + (showsNames ? onUpdates : "")
             + (varies ? " Each configuration ran once; the next run may differ. \(Setting.seeds) makes several." : "")
+    }
+
+    /// The sentence on how many updates the histograms rest on.
+    private var onUpdates: String {
+        let counts = configs.compactMap(\.updatesWithTau).sorted()
+        let range = (counts.prefix(1) + counts.suffix(1)).map { Quantity.grouped($0) }.distinct
+        return " \(configs.count == 1 ? "The" : "Each") histogram has \(range.joined(separator: " to ")) updates."
     }
 
     /// The sentences on workers that stand out, and on the configurations without a histogram.

@@ -52,6 +52,12 @@ struct MeasuredRatio {
     /// The factor between the ends of that interval.
     var uncertainty: Double { exp(2 * halfWidth95) }
 
+    /// The interval that must exclude 1. A ratio above 1 needs the 99% interval, because a study compares many
+    /// configurations with its baseline, and reports the best. Other ratios need the 95% interval.
+    var testedInterval: ClosedRange<Double> {
+        value > 1 ? value / exp(halfWidth99)...value * exp(halfWidth99) : interval
+    }
+
     /// How far the 95% interval reaches from 1, in percent. It is rounded up to a multiple of 5, and at least 10.
     var boundInPercent: Int {
         let farthestShare = exp(abs(log(value)) + halfWidth95) - 1
@@ -63,12 +69,8 @@ struct MeasuredRatio {
     /// Whether the ratio counts as equal to 1: `boundInPercent` is 10, or up to 20 for a ratio within 5 percent of 1.
     var isNearOne: Bool { boundInPercent <= (abs(log(value)) <= log(Self.leastDifference) ? 20 : 10) }
 
-    /// Whether the ratio differs from 1 by over 5 percent, and its interval excludes 1. A ratio above 1 needs the 99%
-    /// interval, because a study compares many configurations with its baseline, and reports the best.
-    var isClear: Bool {
-        let halfWidth = value > 1 ? halfWidth99 : halfWidth95
-        return abs(log(value)) > max(halfWidth, log(Self.leastDifference))
-    }
+    /// Whether the ratio differs from 1 by over 5 percent, and `testedInterval` excludes 1.
+    var isClear: Bool { abs(log(value)) > log(Self.leastDifference) && !testedInterval.contains(1) }
 }
 
 /// How one configuration compares with the baseline: the single worker, of any algorithm, that reaches the target

@@ -19,7 +19,7 @@ enum ShareableRun {
             "points", "probes", "race", "rival", "sampledRows", "samples", "samplesPerSecond", "seconds", "settings",
             "shuffleSeconds", "speedUp", "speedUpOverFastest", "staleness", "status", "stepLimit", "steps",
             "stepsPerEvaluation", "test", "timeShares", "train", "traits", "tuning", "unfinished", "updates",
-            "updatesPerSecond", "variesBy", "warmUpSteps", "workerChoice",
+            "updatesOfTauRun", "updatesPerSecond", "variesBy", "warmUpSteps", "workerChoice",
         ],
         "settings": [
             "algorithm", "algorithmSettings", "batchSize", "cpus", "epochs", "intercept", "l2", "maxSeconds",

@@ -40,7 +40,7 @@ package enum StalenessRemarks {
             // An algorithm's own bound lowers tau, so a low tau does not point to the ports.
             if record.has(.boundsStaleness) { return false }
             let staleness = record.staleness
-            let isLongEnough = record.updates > 8 * record.settings.workers
+            let isLongEnough = record.updatesOfTauRun ?? record.updates > 8 * record.settings.workers
             let appliesAllGradients = record.exchange?.droppedGradients == nil
             let hasModelledClock = staleness.meanSecondsUnderWay != nil
             return record.has(.hasServer) && appliesAllGradients && hasModelledClock && isLongEnough

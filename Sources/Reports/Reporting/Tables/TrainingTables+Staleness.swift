@@ -10,7 +10,7 @@ extension TrainingTables {
     /// The staleness of one run: percentiles by worker, other measurements, histogram, distribution function, and which
     /// workers delayed which.
     public static func staleness(of record: RunRecord) -> String {
-        self.staleness(of: record.staleness, updates: record.updates)
+        self.staleness(of: record.staleness, updates: record.updatesOfTauRun ?? record.updates)
     }
 
     /// The same description for a caller that has only the staleness and the number of updates.

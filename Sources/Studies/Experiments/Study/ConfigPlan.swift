@@ -29,6 +29,10 @@ struct ConfigPlan {
     var fewestRows = 1.0
     /// The planned length of the long runs, followed by the shorter ones that the budget may choose.
     var lengths: [Length] = []
+    /// Whether the user has left the length to the study.
+    var hasOpenLength = false
+    /// The rows of `TauRuns.updates` updates; nil if its long runs measure tau.
+    var rowsOfTauRun: Double?
     /// The length that a resumed record has fixed.
     var storedLength: Length?
     /// The user's limit on the real time of a run.
@@ -47,6 +51,8 @@ struct ConfigPlan {
     var hasControls = false
     /// Whether the study only measures its tau and speed.
     var isQuick = false
+    /// Whether the study has added it for that purpose, next to configurations that it may study fully.
+    var isOnlyTimed = false
 
     /// Whether the clock is modelled (`wall` or `virtual`).
     var isModelled = false
@@ -82,8 +88,14 @@ struct ConfigPlan {
     var continuesModel = false
 
     /// Whether counted work chooses the length of the runs, so that it does not depend on the machine.
-    var hasCountedLength: Bool { isVirtual && lengths.count > 1 }
+    var hasCountedLength: Bool { isVirtual && hasOpenLength }
+
+    /// A step size far below `auto`, for runs that must not diverge, because they would then end early.
+    var safeStep: Double { automaticStep / 16 }
 
     /// On the virtual clock, the machine's speed must not change a run. Given repeats need their tuned baseline.
     var mustBeTuned: Bool { isTuned && (isVirtual || hasGivenRepeats) }
+
+    /// Whether the choice of the lengths may drop its tuning. On the virtual clock, only counted work may decide that.
+    var mayBeLeftUntuned: Bool { isTuned && !hasGivenRepeats && (!isVirtual || hasCountedLength) }
 }

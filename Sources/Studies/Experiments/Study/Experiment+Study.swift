@@ -57,7 +57,7 @@ extension Experiment {
     }
 
     /// Replaces the runs of each configuration for which `study` has chosen a shorter length. Returns the name of the
-    /// algorithm of each such configuration.
+    /// algorithm of each such configuration whose loss matters.
     private func shortenRuns(asChosenBy study: Study, _ trials: TrainedStudy) throws -> [String] {
         var algorithmNames: [String] = []
         for (config, runIndices) in zip(study.configs, scheduler.series) {
@@ -70,7 +70,7 @@ extension Experiment {
                 run.origin.notes = runs[index].origin.notes
                 scheduler.runs[index] = run
             }
-            algorithmNames.append(runs[runIndices.lowerBound].options.algorithm.name)
+            if !prepared.isOnlyTimed { algorithmNames.append(runs[runIndices.lowerBound].options.algorithm.name) }
         }
         return algorithmNames
     }

@@ -5,6 +5,7 @@ import Losses
 import Measurement
 import Messaging
 import Platform
+import SwitchModel
 import Training
 
 extension PreparedConfig {
@@ -26,6 +27,8 @@ extension PreparedConfig {
         plan.epochRows = Double(run.problem.rowCount)
         plan.fewestRows = recipe.fewestRows
         plan.lengths = lengths(fewestRows: recipe.fewestRows)
+        plan.hasOpenLength = makeShorterRuns != nil
+        plan.rowsOfTauRun = hasTauRuns ? TauRuns.updates * Double(run.options.rowsPerUpdate) : nil
         plan.storedLength = storedLength
         plan.mostSeconds = (run.options.clock.kind.isVirtual ? nil : run.options.maxSeconds) ?? .infinity
         plan.automaticStep = run.needs.stepSize
@@ -34,7 +37,8 @@ extension PreparedConfig {
         plan.repeatCount = scope.repeatCount
         plan.hasGivenRepeats = hasGivenRepeats && plan.repeatCount > 0
         plan.hasControls = scope.measuresControls
-        plan.isQuick = isQuick
+        plan.isQuick = isQuick || isOnlyTimed
+        plan.isOnlyTimed = isOnlyTimed
         plan.isModelled = run.options.clock.kind.isModel
         plan.isVirtual = run.options.clock.kind.isVirtual
         plan.isPadded = run.options.clock.paddedSeconds != nil
@@ -42,12 +46,46 @@ extension PreparedConfig {
         describeTrials(in: &plan, recipe, single: study.configs[plan.single].runs[0], mostAtOnce: mostAtOnce)
         describeLoss(in: &plan, recipe)
         plan.work = countedWork(isReplayed: plan.isReplayed, recipe)
-        plan.workOfRun = countedWork(isReplayed: false, recipe)
-        if run.needs.hasDenseSteps {
-            let ofStep = Work.ofParameter * Double(run.problem.parameterCount)
-            plan.workOfRun.perRow += ofStep / Double(run.options.rowsPerUpdate)
-        }
+        plan.workOfRun = workOfRun(recipe)
         return plan
+    }
+
+    /// Whether its tau depends on timing, so that many updates are needed to show the distribution.
+    private var hasTauRuns: Bool {
+        let run = firstRun
+        let facts = run.options.algorithm.facts
+        // Replicas of the model have no tau.
+        let sharesOneModel = run.needs.hasTwin || run.needs.comparesGradients
+        let countsTau = run.needs.isInPlace ? sharesOneModel : facts.evaluates.countsUpdates && !facts.takesRounds
+        return mayHaveTauRuns && run.workers > 1 && facts.isRacing && run.options.needsStaleness && countsTau
+    }
+
+    /// The time of its long runs at their shortest length. It comes from counted work, and from the delays that a real
+    /// clock waits for.
+    package var leastSeconds: Double {
+        let run = firstRun
+        let clock = run.options.clock
+        let recipe = TrialRecipe(run)
+        let rows = lengths(fewestRows: recipe.fewestRows).map(\.rows).min() ?? 0
+        let work = workOfRun(recipe)
+        let onOneCore = CountedWork.secondsPerUnit * (work.perTrial + rows * work.perRow)
+        guard !clock.kind.isVirtual else { return Double(runs.count) * onOneCore }
+        let cores = Double(run.workers) / Double(max(1, run.placement.oversubscription))
+        let megabytes = 4e-6 * Double(run.problem.parameterCount)
+        let ofMessage = clock.kind.cost.map { $0.latencySeconds + megabytes * $0.secondsPerMegabyte } ?? 0
+        let waiting = rows / recipe.fewestRows * (ofMessage + (clock.computeSeconds ?? 0))
+        return Double(runs.count) * (onOneCore / cores + waiting)
+    }
+
+    private func workOfRun(_ recipe: TrialRecipe) -> (perRow: Double, perTrial: Double) {
+        let run = firstRun
+        var work = countedWork(isReplayed: false, recipe)
+        // Workers with models of their own average them whole, even if their steps are sparse.
+        let averagesModels = run.workers > 1 && run.options.algorithm.facts.evaluates == .windows
+        if run.needs.hasDenseSteps || averagesModels {
+            work.perRow += Work.ofParameter * Double(run.problem.parameterCount) / Double(run.options.rowsPerUpdate)
+        }
+        return work
     }
 
     /// Says which threads make the trials, and which configurations share them.
@@ -59,7 +97,7 @@ extension PreparedConfig {
         let isSmall = run.problem.operationsPerRow * Double(run.options.rowsPerUpdate) < Self.fewOperations
         let differsFromSingle =
             run.identity.without([.seed, .straggler]) != single.identity.without([.seed, .straggler])
-        plan.hasTrials = run.needs.mayBeRepeated && recipe.mayAnneal
+        plan.hasTrials = run.needs.mayBeRepeated && !isOnlyTimed && recipe.mayAnneal
         let isParallel = run.workers > 1 && !run.options.algorithm.facts.isSerial
         plan.hasDelays = isParallel || differsFromSingle
         // The delays of a straggler belong to its rows, which a histogram does not show.

@@ -33,12 +33,15 @@ package struct PreparedConfig {
     /// The index of the configuration that has one worker of this algorithm; nil if that is this one, or if none is
     /// needed.
     package var single: Int?
-    /// Whether the study searches for its rows to the target. `ConfigPlan` describes the next four properties.
+    /// Whether the study searches for its rows to the target. `ConfigPlan` describes the next five properties.
     package var entersRace = false
     package var hasGivenStep = false
     package var hasGivenRepeats = false
     package var isQuick = false
+    package var isOnlyTimed = false
     package var mayBeTimedFirst = false
+    /// Whether the study may make runs that only measure tau.
+    package var mayHaveTauRuns = false
     package var scope = StudyScope()
     /// The expected peak memory of the process during the extra runs.
     package var peakBytes = 0

@@ -34,6 +34,8 @@ final class Race {
     private(set) var admitted: [Config] = []
     /// The configurations with `farMoreWork` per row than the lightest single worker.
     private var heavyConfigs: Set<Config> = []
+    /// In a study with many worker counts: the configurations whose shortest timing takes long.
+    private var slowConfigs: Set<Config> = []
     /// The configurations of these waves that have long runs, whether they race or not.
     private var withRuns: [Config] = []
 
@@ -57,10 +59,10 @@ final class Race {
         }
     }
 
-    /// Lets a wave of configurations race, with their single workers and alternatives. Their long runs must have been
-    /// made.
+    /// Lets a wave of configurations race, with their single workers and alternatives. Call it again when more long
+    /// runs have counted their work.
     func admit(_ wave: [Config]) {
-        withRuns = (withRuns + wave).sorted { $0.number < $1.number }
+        withRuns = (withRuns + wave).distinct.sorted { $0.number < $1.number }
         let alternatives = search.configs.filter { $0.alternativeTo.map(withRuns.contains) == true }
         let compared = withRuns + alternatives
         admitted = configs.filter { config in compared.contains { $0 == config || $0.single == config } }
@@ -80,7 +82,8 @@ final class Race {
         result.isTuned = !config.plan.hasGivenStep
         result.toleratedDelay = config.plan.longestDelay > 0 ? config.single.tolerated?.delay : nil
         result.chosenSeeds = config.chosenSeeds
-        result.omission = result.own == nil ? config.omission ?? reason : nil
+        let isOmitted = result.own == nil && (!config.plan.isOnlyTimed || reason == RaceResult.onlySpeeds)
+        result.omission = isOmitted ? config.omission ?? reason : nil
         return result
     }
 
@@ -90,10 +93,19 @@ final class Race {
         timings.time(admitted.filter { withSlowConfigs || !isSlowToTime($0) }, rounds: rounds)
     }
 
+    /// Makes the first rounds of all configurations, or only of the `urgent` ones if all would take long. A
+    /// configuration that takes long by itself is timed when its search begins.
+    func timeFirstRounds(atLeastOf urgent: [Config]) {
+        slowConfigs = Set(admitted.filter { !$0.isSingle && !timings.areQuick([$0]) })
+        let all = admitted.filter { !isSlowToTime($0) }
+        timings.time(timings.areQuick(all) ? all : all.filter(urgent.contains), rounds: Timings.firstRounds)
+    }
+
     /// Whether timing a configuration could take the time of all other answers. It is then timed when its own search
-    /// begins. On a modelled clock, long runs give the speeds, so only an alternative needs an extra run of N workers.
+    /// begins. On a modelled clock, long runs give the speeds, so a configuration without them needs an extra run.
     private func isSlowToTime(_ config: Config) -> Bool {
-        config.plan.isModelled ? !config.hasRuns && !config.isSingle : heavyConfigs.contains(config)
+        guard config.plan.isModelled else { return heavyConfigs.contains(config) || slowConfigs.contains(config) }
+        return !config.isSingle && (!config.hasRuns || config.progress.awaitsStep)
     }
 
     /// Gives a slow configuration its first rounds, together with the others of its algorithm.

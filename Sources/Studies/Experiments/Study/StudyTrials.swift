@@ -6,6 +6,8 @@ import Measurement
 struct ConfigProgress {
     /// Whether runs are missing, and no other has fixed their step size.
     var awaitsStep = false
+    /// Whether the run of any seed is missing.
+    var lacksRuns = false
     /// Whether the finished runs had a tuned step size.
     var isTuned = false
     /// False for a single worker outside the table, and if another program makes the run that would hold the result.
@@ -58,6 +60,8 @@ protocol StudyTrials: AnyObject {
     )
     /// Runs `round`, and returns the time of a cache line before and after it; nil without several real cores.
     func watchingDistance(during round: () -> Void) -> LineSpan?
+    /// Measures tau in a run on about `rows`, for each missing long run. Their records will have the results.
+    func measureTau(of config: Config, rows: Double) throws
     /// Makes the missing long runs of these configurations, with their `tuning`.
     func makeRuns(of configs: [Config]) throws
     /// Completes the repeats of each configuration to its count.

@@ -7,13 +7,15 @@ import Platform
 /// Times the configurations in turns, so that a change of the machine's speed affects all. A round times each once.
 /// Its span, the time of a cache line before and after it, shows whether the cores were at their usual distance.
 struct Timings {
-    /// The fewest rounds that have a median and an error, and the rounds that a study wants.
+    /// The fewest rounds that have a median and an error, and the rounds that all configurations should get.
     static let firstRounds = 3
-    static let allRounds = 6
+    static let usualRounds = 6
+    /// The rounds of a full study. Twice the usual ones halve the 99% interval of a speed, which decides a gain.
+    static let allRounds = 12
 
     /// A longer timing adds less precision than another round does.
     private static let longestSeconds = 0.05
-    /// A round takes at most this share of the budget, so that all rounds take a tenth.
+    /// A round takes at most this share of the budget, so that the usual rounds take a tenth.
     private static let shareOfRound = 1.0 / 60
     /// Every speed-up is divided by the speed of a single worker, so a quick study gives each this share.
     private static let shareOfQuickSingle = 1.0 / 40
@@ -28,7 +30,7 @@ struct Timings {
     /// machine moves the cores, some rounds do not count. Up to `rounds` further ones replace them.
     func time(_ chosen: [Config], rounds: Int) {
         for round in 0..<2 * rounds {
-            let needsReplacement = chosen.contains { $0.spans.count == round && $0.usualRounds < rounds }
+            let needsReplacement = chosen.contains { $0.spans.count == round && $0.roundsAtUsualDistance < rounds }
             let lacksRounds = round < rounds || needsReplacement
             let pending = chosen.filter { $0.speeds.count == round && (round == 0 || !$0.plan.isModelled) }
             guard lacksRounds, pending.contains(where: { $0.omission == nil }) else { continue }
@@ -38,6 +40,14 @@ struct Timings {
                 if let span { config.spans.append(span) }
             }
         }
+    }
+
+    /// Whether a round of `chosen` takes at most twice its share of the budget. It takes longer if the fewest steps of
+    /// many workers do.
+    func areQuick(_ chosen: [Config]) -> Bool {
+        let lacking = chosen.filter { $0.lacksFirstRounds && !$0.plan.isModelled }
+        let seconds = lacking.map { ledger.secondsOfRun($0, rows: timedRows(of: $0)) }.reduce(0, +)
+        return seconds <= 2 * Self.shareOfRound * ledger.budget
     }
 
     private func timeOnce(_ config: Config) throws {
@@ -72,5 +82,5 @@ extension Config {
     var lacksFirstRounds: Bool { speeds.count < (plan.isModelled ? 1 : Timings.firstRounds) }
 
     /// The number of rounds in which the cores had their usual distance.
-    fileprivate var usualRounds: Int { DistanceStates(spans)?.usual.rounds.count ?? 0 }
+    fileprivate var roundsAtUsualDistance: Int { DistanceStates(spans)?.usual.rounds.count ?? 0 }
 }

@@ -28,6 +28,13 @@ extension TrainedStudy {
         }
     }
 
+    /// The indices of the runs that this program has yet to make.
+    func missingRuns(of config: Config) -> [Int] {
+        runs(of: config).filter { index in
+            !longRuns.skipped.contains(index) && (longRuns.records[index]?.status ?? .interrupted) == .interrupted
+        }
+    }
+
     /// The finished runs that can get more repeats.
     func repeatableRuns(of config: Config) -> [(index: Int, record: RunRecord)] {
         finishedRuns(of: config).filter { !closedRuns.contains($0.index) }
@@ -39,6 +46,7 @@ extension TrainedStudy {
         let repeatable = repeatableRuns(of: config).map(\.record)
         var progress = ConfigProgress()
         progress.awaitsStep = records.isEmpty && !longRuns.skipped.isSuperset(of: runs(of: config))
+        progress.lacksRuns = !missingRuns(of: config).isEmpty
         progress.isTuned = records.first?.tuning != nil
         progress.hasPlaceForResult = !longRuns.skipped.contains(holder(of: config))
         progress.repeatCount = repeatable.map(\.repeats.count).min()

@@ -110,7 +110,7 @@ final class TrainedStudy: StudyTrials {
         options.maxSeconds = limit
         if forSpeed && run.needs.isInPlace { options.staleness = options.staleness.forSpeedMeasurement }
         let result = try Stage.controls.time { try train(options, recipe) }
-        return (result.rows, result.seconds, result.delays)
+        return (result.rows, result.seconds, result.tau?.staleness.all.histogram)
     }
 
     /// It watches the cores of the configuration with the most workers that have cores of their own.
@@ -209,6 +209,18 @@ final class TrainedStudy: StudyTrials {
     }
 
     // MARK: Long runs
+
+    func measureTau(of config: Config, rows: Double) throws {
+        for index in missingRuns(of: config) {
+            let recipe = TrialRecipe(try run(of: config))
+            var options = recipe.measuringTau(rows: rows, step: config.plan.safeStep)
+            options.reseed(longRuns.runs[index].options.seed)
+            // If this run fails, the long run measures tau, or reports the error.
+            var tauRun = try? Stage.training.time { try train(options, recipe) }.tau
+            tauRun?.staleness.fitLaw()
+            longRuns.runs[index].tauRun = tauRun
+        }
+    }
 
     func makeRuns(of configs: [Config]) throws {
         teams = nil

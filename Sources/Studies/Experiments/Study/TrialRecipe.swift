@@ -152,6 +152,15 @@ struct TrialRecipe: Sendable {
         return run
     }
 
+    /// The options of a run that only measures tau. It leaves out its start-up, and its ranks never pause.
+    func measuringTau(rows: Double, step: Double) -> TrainingOptions {
+        var run = timed(rows: rows)
+        run.stepSize.start = step
+        run.stepsPerEvaluation = run.steps
+        run.attached.leavesOutStartUp = true
+        return run
+    }
+
     /// The options of a run on about `rows`. Its warm-up shrinks in proportion. It has at most 1e9 epochs or steps.
     private func options(rows: Double) -> TrainingOptions {
         var run = options

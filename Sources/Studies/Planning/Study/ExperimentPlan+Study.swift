@@ -12,7 +12,7 @@ internal import Training
 extension VariantData {
     /// Whether a host program is told of each evaluation. It may then end or change a run, which repeats could not
     /// follow.
-    private var maySteerRuns: Bool { (request.problem as? HostedProblem)?.facts.reportsPoints == true }
+    fileprivate var maySteerRuns: Bool { (request.problem as? HostedProblem)?.facts.reportsPoints == true }
 
     /// The notes on what a study leaves out.
     var studyNotes: [String] {
@@ -36,7 +36,7 @@ extension VariantData {
     /// The extra runs that follow `run`. `counts` are the study's numbers of workers.
     func studyScope(of run: PreparedRun, counts: [Int]) -> StudyScope {
         var scope = StudyScope()
-        if request.isQuick { return scope }
+        if request.measuresOnlySpeed { return scope }
         let algorithm = run.options.algorithm
         let isLargest = run.workers == counts.max() || algorithm.facts.isSerial
         scope.measuresControls =
@@ -73,11 +73,21 @@ extension ExperimentPlan {
     mutating func planStudy(resuming stored: [RunRecord]) throws -> StudyPlan {
         let request = series[0].loaded.request
         var configs = try series.indices.map { try prepareConfig(ofSeries: $0, resuming: stored) }
+        let sweepPoints = Set(series.map(\.loaded.request.names.swept)).count
+        let budget = request.budget ?? request.usualBudget * Double(sweepPoints)
+        dropOnlyTimed(from: &configs, budget: budget, resuming: stored)
         let hasRepeats = configs.contains { $0.scope.repeatCount > 0 }
         if (request.repeats ?? 0) > 0 && !hasRepeats {
             throw InputError(
                 at: Setting("repeats"),
                 "needs delayed-sgd or at least 2 workers, in one process; your own algorithm also needs a run with 1")
+        }
+        let hasRace = configs.contains { $0.entersRace && !$0.isQuick }
+        if hasRace && series.contains(where: { $0.runs[0].options.targetAccuracy != nil }) {
+            throw InputError(
+                at: Setting("target-accuracy"),
+                "cannot be a study's target, which is a loss; use \(Setting.targetLoss), or add \(Setting("repeats")) 0 to only stop the runs at this accuracy"
+            )
         }
         let needsBudget = hasRepeats || configs.contains { $0.entersRace || $0.makeShorterRuns != nil }
         if request.budget != nil && !needsBudget {
@@ -97,8 +107,7 @@ extension ExperimentPlan {
                 try addAlternatives(of: ofVariant, to: &configs)
             }
         }
-        let sweepPoints = Set(series.map(\.loaded.request.names.swept)).count
-        return StudyPlan(configs, budget: request.budget ?? request.usualBudget * Double(sweepPoints), on: request.now)
+        return StudyPlan(configs, budget: budget, on: request.now)
     }
 
     private mutating func prepareConfig(ofSeries index: Int, resuming stored: [RunRecord]) throws -> PreparedConfig {
@@ -112,10 +121,12 @@ extension ExperimentPlan {
         config.hasGivenStep = request.hasGivenStep
         config.hasGivenRepeats = request.repeats != nil
         config.isQuick = request.isQuick
+        config.isOnlyTimed = request.isOnlyTimed
         config.scope = loaded.studyScope(of: run, counts: counts)
         try checkMemory(of: &config, series: index, freeBytes: request.freeBytes())
         config.stored = stored.first(where: run.isOfSameConfig)?.defaults
         guard request.hasOpenLength, run.mayBeTimed else { return config }
+        config.mayHaveTauRuns = !request.isQuick && !loaded.maySteerRuns
         let number = Self.algorithmNumber(of: runs)
         let team = try placement(of: run.workers, for: loaded)
         config.makeShorterRuns = { shortening in
@@ -142,6 +153,7 @@ extension ExperimentPlan {
         single.entersRace = config.entersRace
         single.hasGivenStep = config.hasGivenStep
         single.isQuick = config.isQuick
+        single.isOnlyTimed = config.isOnlyTimed
         configs.append(single)
     }
 
@@ -153,7 +165,8 @@ extension ExperimentPlan {
         guard loaded.request.algorithms.named == nil else { return }
         let parallel = numbers.filter { number in
             let run = configs[number].runs[0]
-            return configs[number].entersRace && run.workers > 1 && run.placement.oversubscription <= 1
+            let isSearched = configs[number].entersRace && !configs[number].isOnlyTimed
+            return isSearched && run.workers > 1 && run.placement.oversubscription <= 1
         }
         // At each N, the last algorithm gets the alternative: that is hogwild, if the study has it.
         let byWorkers = parallel.grouped { configs[$0].runs[0].workers }.compactMap(\.last)

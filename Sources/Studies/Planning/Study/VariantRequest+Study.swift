@@ -25,10 +25,13 @@ extension VariantRequest {
     /// The default budget for each point of a sweep, in seconds.
     var usualBudget: Double { isQuick ? 2 : 60 }
 
+    /// Whether the study measures only tau and the speed, and nothing that concerns the loss.
+    var measuresOnlySpeed: Bool { isQuick || isOnlyTimed }
+
     /// Whether the study tunes the step size of each configuration. With a time limit, the length over which it should
     /// decay is unknown.
     var tunesEachConfig: Bool {
-        purpose == .staleness && !hasGivenStep && !isQuick && clock != .mpi && commonOptions.maxSeconds == nil
+        purpose == .staleness && !hasGivenStep && !measuresOnlySpeed && clock != .mpi && commonOptions.maxSeconds == nil
     }
 
     /// The same study of the algorithm that `relaxed train` would choose. `given` has the user's non-default settings.

@@ -50,6 +50,8 @@ package struct RunAttachments: Sendable {
     /// Whether `hogwild` and `buckwild` count tau only while all workers train, ignoring the time in which some are
     /// starting or have finished.
     package var countsTauWhileAllTrain = false
+    /// Whether ranks leave out the start-up, in which tau still counts up from 0.
+    package var leavesOutStartUp = false
     /// The largest worker count among the runs that this run is compared with. All these runs record staleness with the
     /// method chosen for that count.
     package var maxComparedWorkers = 1

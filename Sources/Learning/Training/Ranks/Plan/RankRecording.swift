@@ -17,6 +17,9 @@ struct RankRecording: Sendable {
     let countsSleep: Bool
     /// N, the number of workers.
     let workers: Int
+    /// The updates of the start-up: at the beginning of the run, and after a pause of its threads. The staleness of an
+    /// update is not recorded if it has read the model during that time.
+    let startUp: (first: UInt64, afterPause: UInt64)
     /// Whether the ranks time a sample of their waits for a window's lock.
     let samplesLockWaits: Bool
     /// Whether the times of reads and updates come from the switch model.
@@ -80,6 +83,14 @@ struct RankRecording: Sendable {
         hasCauses = (!facts.evaluates.isMean || steps.areUpdates) && !delaysOwnGradients && !facts.isSerial
         // Each gradient of an update is recorded. `segmentLength` rounds down, so a segment can have one step more.
         let stepsBetweenPauses = steps.segmentLength(perEpoch: max(1, options.evaluationsPerEpoch)) + 1
+        // All workers begin with the same version, and threads wake one after the other. So a start-up has up to four
+        // updates of each worker. It needs one of each, and may take at most an eighth of the updates.
+        let hasStartUp = options.attached.leavesOutStartUp && run.workers > 1 && steps.gradients == 1
+        func startUpUpdates(of updates: Int) -> UInt64 {
+            hasStartUp && updates / 8 >= run.workers ? UInt64(min(4 * run.workers, updates / 8)) : 0
+        }
+        let ofSegment = clock.kind.isVirtual ? 0 : min(steps.total, stepsBetweenPauses)
+        startUp = (startUpUpdates(of: steps.total), startUpUpdates(of: ofSegment))
         let overflowCap = 1 << 40
         let gradients = min(overflowCap, stepsBetweenPauses.multiplied(by: steps.gradients))
         let hasTraces = windows > 0 && !isFederated && isOn && (run.workers > 1 || delaysOwnGradients)

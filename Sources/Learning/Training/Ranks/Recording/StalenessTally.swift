@@ -28,6 +28,9 @@ final class StalenessTally {
 
     /// Adds the updates of a segment to `orders` and to the staleness over time.
     func note(updates: UInt64) {
+        if recording.startUp.afterPause > 0 {
+            for worker in computing { worker.recorder.firstCountedVersion = updates + recording.startUp.afterPause }
+        }
         if let order = ranks.plan.run.options.attached.appliedOrder, recording.traceCapacity > 0 { append(to: order) }
         for (index, order) in orders.enumerated() {
             order.merge(computing.compactMap { $0.observers[index].trace }, end: ranks.version(ofChunk: index))
@@ -123,7 +126,7 @@ final class StalenessTally {
         summary.delayedByCount = orders.reduce(0) { $0 + $1.covered }
         // Report the maximum only if the reconstructed order covers all updates. Otherwise it could be below the mean,
         // which does cover all.
-        let isWhole = summary.delayedByCount == recorders.reduce(0) { $0 + $1.count }
+        let isWhole = summary.delayedByCount ?? 0 >= recorders.reduce(0) { $0 + $1.count }
         summary.concurrencyMax = isWhole ? orders.map(\.mostUnderWay).max() : nil
     }
 

@@ -34,6 +34,8 @@ final class UpdateRecorder: @unchecked Sendable {
     /// For updates that take several gradients: the latest update to which this rank has contributed, and the number of
     /// its gradients in it.
     private var collected: (t: UInt64, count: UInt64) = (0, 0)
+    /// Updates that have read an earlier version belong to a start-up: see `RankRecording.startUp`.
+    var firstCountedVersion: UInt64
 
     private let rank: Int
     private let recordsStaleness: Bool
@@ -62,6 +64,7 @@ final class UpdateRecorder: @unchecked Sendable {
         }
         discardsSteps = recording.discardsSteps && !isServer
         recordsStaleness = recording.isOn
+        firstCountedVersion = recording.startUp.first
         detectsInterruptions = recording.detectsInterruptions
         keepsLog = recording.keepsLog
         hasLogFile = recording.logPath != nil
@@ -137,11 +140,12 @@ final class UpdateRecorder: @unchecked Sendable {
     /// `read`. This is for a model in a single window.
     @inline(__always) func recordUpdate(read: UInt64, t: UInt64) {
         let tau = t - read
-        if isRecording {
+        let isCounted = read >= firstCountedVersion
+        if isRecording && isCounted {
             staleness.record(tau)
             successive.record(tau)
         }
-        if detectsInterruptions { interrupted.record(tau) }
+        if detectsInterruptions && isCounted { interrupted.record(tau) }
         trace?.append(t: t, tau: tau)
         if _slowPath(waitedTicks != 0) { recordWait(t: t, tau: tau) }
     }
@@ -150,9 +154,11 @@ final class UpdateRecorder: @unchecked Sendable {
     func recordUpdate(chunk: Int, read: UInt64, t: UInt64) {
         let tau = t - read
         let isLast = chunk == observers.count - 1
-        if recordsStaleness { observers[chunk].staleness.record(tau) }
-        if recordsStaleness && isLast { successive.record(tau) }
-        if detectsInterruptions { interrupted.record(tau, isLastPart: isLast) }
+        if read >= firstCountedVersion {
+            if recordsStaleness { observers[chunk].staleness.record(tau) }
+            if recordsStaleness && isLast { successive.record(tau) }
+            if detectsInterruptions { interrupted.record(tau, isLastPart: isLast) }
+        }
         observers[chunk].trace?.append(t: t, tau: tau)
         if waitedTicks != 0 { recordWait(t: t, tau: tau) }
     }
@@ -162,7 +168,7 @@ final class UpdateRecorder: @unchecked Sendable {
         chunk: Int = 0, minibatch: UInt64, read: UInt64, t: UInt64, part: Int = 0, stepSize: @autoclosure () -> Float,
         readSeconds: Double, seconds: Double
     ) {
-        observers[chunk].note(secondsInFlight: seconds - readSeconds)
+        if read >= firstCountedVersion { observers[chunk].note(secondsInFlight: seconds - readSeconds) }
         if keepsEvents && chunk == observers.count - 1 { run.note(staleness: t - read) }
         if hasLogFile { observers[chunk].unwritten.append((read, t)) }
         if !keepsLog { return }

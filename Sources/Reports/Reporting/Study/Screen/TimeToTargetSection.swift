@@ -16,12 +16,9 @@ struct TimeToTargetSection {
         return Paragraphs.joined([heading, table.text + coreLatency, Paragraphs.wrapped(verdict.conclusions)])
     }
 
-    private var remarks: [String] {
-        var remarks: [String] = []
+    private var remarks: [String?] {
         let hasGivenStep = configs.contains { $0.timeToTarget != nil && $0.race?.isTuned == false }
-        if hasGivenStep { remarks.append("These runs start with the given step size, which falls linearly to 0.") }
-        if configs.contains(where: \.hasReplicas) { remarks.append(StudiedConfig.meaningOfReplicas) }
-        if configs.contains(where: \.hasReplayedRaces) { remarks.append(StudiedConfig.meaningOfReplayed) }
-        return remarks
+        let onStep = hasGivenStep ? "These runs start with the given step size, which falls linearly to 0." : nil
+        return [onStep] + StudyColumn.remarks(onGainsOf: configs)
     }
 }

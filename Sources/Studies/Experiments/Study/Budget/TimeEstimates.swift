@@ -38,7 +38,7 @@ extension TimeEstimates {
 
 /// The times on one core of a typical machine. They are the same on every machine, whatever its cores and its load.
 struct CountedWork: TimeEstimates {
-    private static let secondsPerUnit = 1e-9
+    static let secondsPerUnit = 1e-9
 
     func paceOfRuns(_ config: Config) -> Pace { pace(of: config.plan.workOfRun) }
     func paceOfTrials(_ config: Config) -> Pace {

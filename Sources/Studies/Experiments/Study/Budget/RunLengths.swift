@@ -7,6 +7,8 @@ struct RunLengths {
     private static let shareOfBudget = 0.4
     /// The configurations that can be shortened get this share even if the others take the whole budget.
     private static let leastShare = 0.1
+    /// The configurations that are only timed get this share together, because their loss does not matter.
+    private static let shareOfOnlyTimed = 0.02
     /// Tuning usually tries three step sizes with three seeds, and a few more with one seed.
     private static let tuningTrials = 12
     /// The configurations of one algorithm are equally long, so that their losses can be compared, unless one takes
@@ -24,6 +26,8 @@ struct RunLengths {
     private(set) var seconds = 0.0
     /// The part of `seconds` that the runs themselves take.
     private(set) var secondsOfRuns = 0.0
+    /// Like `seconds`, but for all runs of the study, and from counted work where that has chosen their lengths.
+    private(set) var plannedSeconds = 0.0
     /// The configurations with runs, the quickest first. Each wave gets its answers before the next one begins. There
     /// is only one, unless the runs exceed the budget.
     private(set) var waves: [[Config]] = []
@@ -35,7 +39,11 @@ struct RunLengths {
         let timed = configs.filter { $0.hasRuns && $0.plan.mayBeTimedFirst }
         let missing = timed.filter { $0.plan.storedLength == nil }
         // Those that a resumed record holds take part, so that the lengths and waves are those of an undisturbed study.
-        if !missing.isEmpty { fit(timed) }
+        if !missing.isEmpty {
+            if !configs[0].plan.isQuick { fitOnlyTimed(timed.filter(\.plan.isOnlyTimed)) }
+            fit(timed)
+            plannedSeconds = timed.map(cost).reduce(0, +)
+        }
         seconds = missing.map { cost(of: $0, by: ledger) }.reduce(0, +)
         secondsOfRuns = missing.map { secondsOfRuns(of: $0, by: ledger) }.reduce(0, +)
         waves = missing.isEmpty ? [configs.filter(\.hasRuns)] : waves(of: timed)
@@ -44,6 +52,13 @@ struct RunLengths {
         for config in configs where !config.hasRuns {
             let others = configs.filter { $0.hasRuns && ($0.single == config || $0 == config.alternativeTo) }
             config.length.rows *= others.map { $0.rows / $0.plannedRows }.max() ?? 1
+        }
+    }
+
+    private func fitOnlyTimed(_ onlyTimed: [Config]) {
+        let allowedSeconds = Self.shareOfOnlyTimed * ledger.budget / Double(onlyTimed.count)
+        for config in onlyTimed {
+            for length in config.plan.lengths where cost(of: config) > allowedSeconds { config.length = length }
         }
     }
 
@@ -58,9 +73,11 @@ struct RunLengths {
             let sameAlgorithm = adjustable.filter { $0.plan.algorithm == config.plan.algorithm }
             if let shorter = config.plan.lengths.first(where: { $0.rows < config.rows }) {
                 shorten(config, to: shorter, with: sameAlgorithm)
-            } else if config.plan.isTuned && !config.plan.mustBeTuned && !config.isLeftUntuned {
-                // Without its tuning, it may be longer again, and so may those that were shortened with it.
+            } else if config.plan.mayBeLeftUntuned && !config.isLeftUntuned {
                 config.isLeftUntuned = true
+                // Without its tuning, it may be longer again, and so may those that were shortened with it. Counted
+                // lengths stay, so that a smaller budget never gives a longer run.
+                if config.plan.hasCountedLength { continue }
                 for other in sameAlgorithm { other.length = other.plan.lengths[0] }
             } else {
                 adjustable.removeAll { $0 == config }
@@ -84,7 +101,7 @@ struct RunLengths {
     }
 
     private func isFarSlower(_ config: Config, than other: Config) -> Bool {
-        let times = estimates(for: config)
+        let times = ledger.estimates(for: config)
         return times.secondsOfTraining(config, rows: 1) > Self.farSlower * times.secondsOfTraining(other, rows: 1)
     }
 
@@ -107,12 +124,7 @@ struct RunLengths {
         return [withRuns.filter { !later.joined().contains($0) }] + later
     }
 
-    /// The times that decide the length and the wave of a configuration.
-    private func estimates(for config: Config) -> any TimeEstimates {
-        if config.plan.hasCountedLength { CountedWork() } else { ledger }
-    }
-
-    private func cost(of config: Config) -> Double { cost(of: config, by: estimates(for: config)) }
+    private func cost(of config: Config) -> Double { cost(of: config, by: ledger.estimates(for: config)) }
 
     private func secondsOfRuns(of config: Config, by times: any TimeEstimates) -> Double {
         Double(config.plan.runCount) * times.secondsOfRun(config, rows: config.rows)

@@ -17,8 +17,11 @@ extension Ledger: TimeEstimates {
     private static let growth = 2.0...8.0
     /// At least this share of a timing counts as training, so that a slow set-up cannot make rows seem free.
     private static let leastShareOfTraining = 0.25
-    /// A timed trial takes this share of the step size `auto`, because a trial that diverges would end early.
-    private static let safeShareOfStep = 0.0625
+
+    /// The times that decide the lengths of a configuration's runs.
+    func estimates(for config: Config) -> any TimeEstimates {
+        if config.plan.hasCountedLength { CountedWork() } else { self }
+    }
 
     func width(of config: Config) -> Int { config.plan.width }
 
@@ -36,7 +39,7 @@ extension Ledger: TimeEstimates {
         let losses = config.plan.isReplayed ? config.single.losses : config.losses
         if let known = losses.pace { return known }
         let pace = measure(config) { rows in
-            let place = LossTable.Place(rows: rows, stepSize: Self.safeShareOfStep * config.plan.automaticStep)
+            let place = LossTable.Place(rows: rows, stepSize: config.plan.safeStep)
             let delays = config.plan.isReplayed ? TrialRecipe.noDelays : nil
             let order = TrialOrder(config: config, trials: [(place, 0)], delays: delays)
             return try trials.make([order])[0].get()[0].rows
