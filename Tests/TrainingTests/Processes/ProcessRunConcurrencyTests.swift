@@ -35,7 +35,7 @@ import Testing
         options.recordsOrder = false
         options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
         options.clock.computeSeconds = 1
-        #expect(try trainingRun(problem, workers: 4, options).computesSparseGradients)
+        #expect(try RunPlan.checked(problem, workers: 4, options).steppedRows(spreadsPenalty: true) != nil)
         options.replay = recorded.order
         #expect(try trainingRun(problem, workers: 4, options).run().parameters == recorded.parameters)
     }
