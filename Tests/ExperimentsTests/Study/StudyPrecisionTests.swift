@@ -72,6 +72,17 @@ import Testing
         #expect(Seeds.needed(for: own, over: rows(spread: 0), errorOfSpeed: ofSpeed) == expected)
     }
 
+    /// With three seeds, an error of 7% leaves even a speed-up of 1.5 undecided.
+    @Test func `few seeds with a small spread are not trusted`() {
+        func rows(spread: Double) -> RowsToTarget {
+            var rows = RowsToTarget(rows: [1], isLowerBound: false, isReplayed: false, stepSize: 1)
+            rows.seeds = 3
+            rows.resampledRows = (0..<128).map { exp($0.isMultiple(of: 2) ? spread : -spread) }
+            return rows
+        }
+        #expect(Seeds.needed(for: rows(spread: 0.06), over: rows(spread: 0), errorOfSpeed: 0) >= Seeds.usual)
+    }
+
     @Test func `the budget may stop the seeds early, and a resumed study completes them`() throws {
         let whole = twoConfigs(noise: 2)
         let cut = twoConfigs(noise: 2)

@@ -43,10 +43,10 @@ enum Seeds {
         guard let (error, seeds) = own.error(over: baseline) else { return fewest }
         let wantedError = RaceResult.wantedError
         let otherErrors = hypot(errorOfSpeed, own.interpolationError(over: baseline))
-        guard hypot(error, otherErrors) > wantedError else { return seeds }
+        let smallSampleFactor = StudentT.quantile(above: 0.025, freedom: Double(seeds - 1)) / normalQuantile
+        guard hypot(smallSampleFactor * error, otherErrors) > wantedError else { return seeds }
         let allowedVariance = max(
             leastErrorOfRows * leastErrorOfRows, wantedError * wantedError - otherErrors * otherErrors)
-        let smallSampleFactor = StudentT.quantile(above: 0.025, freedom: Double(seeds - 1)) / normalQuantile
         // The variance falls like 1 / seeds.
         let needed = Double(seeds) * pow(smallSampleFactor * error, 2) / allowedVariance
         return levels.first { $0 >= seeds && Double($0) >= needed } ?? TargetCrossing.mostSeeds
