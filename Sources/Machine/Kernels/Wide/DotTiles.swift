@@ -133,7 +133,7 @@ private struct DotSums {
         @inline(always) func addRow(_ r: Int, _ sum: inout StripRow) {
             // The rows are this thread's own. A plain load of them fills both halves without a shuffle.
             let inputRow = unsafe row(r, of: a)
-            let x = unsafe count == 8 ? UnsafeRawPointer(inputRow + p).loadUnaligned(as: Eight.self) : values(inputRow)
+            let x = unsafe count == 8 ? loadOwn(inputRow + p) : values(inputRow)
             sum.a = relaxed_fma16(relaxed_join8(x, x), weights01, sum.a)
             sum.b = relaxed_fma16(relaxed_join8(x, x), weights23, sum.b)
         }
@@ -144,6 +144,11 @@ private struct DotSums {
         unsafe outputs.write(relaxed_totals16(sum.a, onlyTwo ? sum.a : sum.b), to: row(r, of: c))
     }
     forEachRow(write)
+}
+
+/// A plain load. Inside the large tiles, the compiler would leave `loadUnaligned` as a call.
+@inline(__always) private func loadOwn(_ from: UnsafePointer<Float>) -> Eight {
+    unsafe UnsafeRawPointer(from).loadUnaligned(as: Eight.self)
 }
 
 /// Computes some outputs for some rows, tile by tile.
