@@ -36,7 +36,7 @@ import Training
         let traceNotes: [String]?
         let savedIdentity: [String: String]?
         let layout: RunRecord.Layout?
-        let mostUsefulWorkers, varsigmaSampledRows: Int?
+        let mostUsefulWorkers, varsigmaSampledRows, unstampedUpdates: Int?
         let tuning: StepSizeTuning?
         let pilot: PilotResult?
         let defaults: ChosenDefaults?

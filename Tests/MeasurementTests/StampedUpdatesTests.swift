@@ -96,3 +96,12 @@ import Testing
         #expect(last.mean == 4_999 && last.max == 4_999)
     }
 }
+
+extension StalenessSummary {
+    /// The staleness of the updates that `stamps` lists for each rank, as for `StampedUpdates.add`.
+    fileprivate init(stamps: [[UpdateTimes]], secondsPerTick: Double) {
+        var updates = StampedUpdates(workers: stamps.count)
+        updates.add(stamps)
+        self = updates.summary(secondsPerTick: secondsPerTick)
+    }
+}

@@ -222,7 +222,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var concurrencyMean: Double?
     /// The most gradients that were in flight at an update, including its own.
     public var concurrencyMax: Int?
-    /// On a modelled clock: the average time from a read to its update.
+    /// The average time from a read to its update; nil unless the clock is modelled, or time stamps were kept.
     public var meanSecondsUnderWay: Double?
     /// The mean staleness between successive evaluations. If there are many evaluations, a period covers several of
     /// them.

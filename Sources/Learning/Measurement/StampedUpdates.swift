@@ -86,15 +86,6 @@ package struct StampedUpdates {
     }
 }
 
-extension StalenessSummary {
-    /// The staleness of the updates that `stamps` lists for each rank, as for `StampedUpdates.add`.
-    package init(stamps: [[UpdateTimes]], secondsPerTick: Double) {
-        var updates = StampedUpdates(workers: stamps.count)
-        updates.add(stamps)
-        self = updates.summary(secondsPerTick: secondsPerTick)
-    }
-}
-
 /// The writes of all workers, in the order of time.
 private struct PooledWrites {
     /// The first tick at which each write is in progress or has ended.

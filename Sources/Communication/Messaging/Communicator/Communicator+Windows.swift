@@ -22,9 +22,8 @@ extension Communicator {
         return t
     }
 
-    /// The number of updates that all ranks have counted so far. Nil across processes, where asking would take another
-    /// round trip, and so change the run.
-    package var countedUpdates: UInt64? { processes == nil ? fabric.updates : nil }
+    /// The number of updates that the ranks of this process have counted so far.
+    package var countedUpdates: UInt64 { fabric.updates }
 
     func noteRead() {
         if isModel { lastReadSeconds = transport.now }

@@ -18,7 +18,8 @@ enum ShareableRun {
             "mostUsefulWorkers", "nesterov", "network", "optimizer", "optimizerState", "orderSeconds", "pairs", "pilot",
             "points", "probes", "race", "rival", "sampledRows", "samples", "samplesPerSecond", "seconds", "settings",
             "shuffleSeconds", "speedUp", "speedUpOverFastest", "staleness", "status", "stepLimit", "steps",
-            "stepsPerEvaluation", "test", "timeShares", "train", "traits", "tuning", "unfinished", "updates",
+            "stepsPerEvaluation", "test", "timeShares", "train", "traits", "tuning", "unfinished", "unstampedUpdates",
+            "updates",
             "updatesOfTauRun", "updatesPerSecond", "variesBy", "warmUpSteps", "workerChoice",
         ],
         "settings": [

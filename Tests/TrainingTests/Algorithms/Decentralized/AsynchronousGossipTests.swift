@@ -189,6 +189,43 @@ import Testing
         for model in models { for (a, b) in zip(model, minimum) { #expect(abs(Double(a) - b) < 0.4) } }
     }
 
+    @Test(arguments: [0, 3]) func `stamps give each update its place among those of all workers`(evaluations: Int)
+        throws
+    {
+        let result = try run("ad-psgd", workers: 5, steps: 300) {
+            ($0.clock.kind, $0.clock.computeSeconds) = (.native, nil)
+            ($0.evaluationsPerEpoch, $0.keepsUpdateLog) = (evaluations, true)
+        }.result
+        let (staleness, log) = (result.record.staleness, result.updateLog)
+        #expect(staleness.all.count == result.record.updates && log.count == Int(result.record.updates))
+        #expect(log.map(\.writeVersion).max() == result.record.updates - 1)
+        for own in log.grouped(by: \.worker) {
+            #expect(zip(own, own.dropFirst()).allSatisfy { $0.writeVersion < $1.readVersion })
+        }
+        let tau = log.reduce(0) { $0 + $1.writeVersion - $1.readVersion }
+        #expect(staleness.all.mean == Double(tau) / Double(log.count))
+        #expect(try #require(staleness.meanSecondsUnderWay) > 0)
+    }
+
+    @Test func `updates after a worker's room for stamps is full are left out, and counted`() throws {
+        var options = TrainingOptions(try Algorithm(parsing: "ad-psgd"))
+        (options.batchSize, options.epochs) = (1, 1)
+        let training = try trainingRun(TargetProblem(rows: 4, width: 2), workers: 2, options)
+        _ = try training.run()
+        let workers = (training.runner as! RankRunner).group.local.computing
+        let before = workers.map { $0.observers[0].staleness.total }
+        func times(_ read: UInt64, _ write: UInt64) -> UpdateTimes {
+            UpdateTimes(beforeRead: read, beforeWrite: write, afterWrite: write)
+        }
+        workers[0].recorder.stamps = [times(0, 10), times(10, 20), times(20, 30)]
+        workers[1].recorder.stamps = [times(1, 25), times(26, 40)]
+        var merge = StampMerge(workers, capacity: 3)
+        merge.merge(until: 9)
+        let after = workers.map { $0.observers[0].staleness.total }
+        #expect(merge.leftOut == 5)
+        #expect(zip(after, before).map { [$0.count - $1.count, $0.sum - $1.sum] } == [[3, 1], [1, 2]])
+    }
+
     @Test func `a slow worker does not delay the others at the end of epochs without an evaluation`() throws {
         // The first gradient lasts until the other workers are in their fourth epoch. If they wait for it instead, the
         // test hangs.

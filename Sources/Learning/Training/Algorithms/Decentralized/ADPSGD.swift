@@ -92,12 +92,8 @@ package struct ADPSGD: StatefulAlgorithm {
         // Cache the neighbours' windows, because looking one up takes a lock that all workers share.
         var windows: [Int: Window] = [:]
         var stepNumber: UInt64 = 0
-        // The updates of all workers up to this one's last. Its next read follows at once, unless the run may pause.
-        // So tau needs no further access to the counter, which all workers share.
-        var counted: UInt64?
         while let step = try worker.nextStep() {
-            let read = counted ?? communicator.countedUpdates
-            let readSeconds = worker.recorder.recordsTimes ? communicator.now : 0
+            let read = worker.noteRead()
             // The version that the step will find if no other worker changes this worker's model.
             var versionIfFresh = try state.computeGradient(of: worker, at: own)
             let neighbours = neighboursByRound[Int(stepNumber % UInt64(graph.period))]
@@ -110,11 +106,7 @@ package struct ADPSGD: StatefulAlgorithm {
                 versionIfFresh += 1  // The worker's own averaging is not one that it has missed.
             }
             let version = try own.push(worker.gradient) { x, g in state.descend(x, step.size, along: g) }
-            let t = communicator.countUpdate()
-            if let read {
-                worker.recordUpdate(read: read, t: t, readSeconds: readSeconds)
-                counted = worker.endsSegment(at: t + 1) ? nil : t + 1
-            }
+            worker.countUpdate(after: read)
             state.note(missedAveragings: version - versionIfFresh)
             stepNumber += 1
         }

@@ -53,6 +53,9 @@ struct MemoryBudget {
         // capped at `UpdateOrder.mostBytes`.
         let traced = plan.recording.traceCapacity.multiplied(by: 8 * plan.run.workers)
         all.add(min(traced, UpdateOrder.mostBytes))
+        // A time stamp takes about as much again while it is merged.
+        let stamps = min(plan.recording.stampCapacity.multiplied(by: plan.run.workers), updatesBetweenPauses)
+        all.add(2 * MemoryLayout<UpdateTimes>.stride, times: stamps)
         // Three vectors of floats: the initial model x_0, the kept model and its copy. If the gradient norm is
         // evaluated, add a gradient in double precision.
         let gradientBytes = options.gradientNorm == .never ? 0 : MemoryLayout<Double>.stride
@@ -79,6 +82,12 @@ struct MemoryBudget {
         let regularEvaluations = min(stepsAhead, plan.steps.total) / stepsPerEvaluation + 1
         let extraEvaluations = min(stepsAhead, plan.steps.probes.count)
         return regularEvaluations + extraEvaluations
+    }
+
+    /// An upper bound on the updates between two pauses.
+    private var updatesBetweenPauses: Int {
+        let pausesInEachEpoch = plan.pauses.isAtEverySegment || plan.run.options.isEvaluated(afterSegments: 1)
+        return pausesInEachEpoch ? min(plan.steps.total, plan.steps.perEpoch) : plan.steps.total
     }
 
     /// The bytes of the mailboxes and of the messages in flight.
@@ -119,9 +128,7 @@ struct MemoryBudget {
             if options.recordsOrder { logs.add(24, times: entries) }
         }
         if plan.recording.logPath != nil {
-            let pausesInEachEpoch = plan.pauses.isAtEverySegment || options.isEvaluated(afterSegments: 1)
-            let betweenPauses = pausesInEachEpoch ? min(updates, plan.steps.perEpoch) : updates
-            logs.add(UpdateLogFile.bytesPerUpdate, times: betweenPauses.multiplied(by: entriesPerUpdate))
+            logs.add(UpdateLogFile.bytesPerUpdate, times: updatesBetweenPauses.multiplied(by: entriesPerUpdate))
         }
         if options.keepsComputeTrace {
             let gradients =

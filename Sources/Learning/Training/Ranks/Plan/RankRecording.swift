@@ -43,6 +43,10 @@ struct RankRecording: Sendable {
     /// How many updates of each window a worker can record between two pauses, to reconstruct the order of all updates.
     /// It is 0 if no update can be stale, or if staleness cannot be attributed to single workers.
     let traceCapacity: Int
+    /// For workers with their own models on threads: how many updates each can stamp between two pauses. Otherwise 0.
+    let stampCapacity: Int
+    /// Whether such workers read the run's count of updates instead. All ranks then share one thread.
+    let readsCounter: Bool
     /// Whether no gradient can be stale, because there is only one worker and it does not delay its gradients.
     let isAlone: Bool
     /// Whether staleness comes from timing alone, so that its causes can be analysed. This is false with prescribed
@@ -62,7 +66,12 @@ struct RankRecording: Sendable {
         let gradientsInFlight = exchange.servers?.pipelined ?? 1
         let delaysOwnGradients = gradientsInFlight > 1
         isOn = options.staleness != .off
-        detectsInterruptions = run.workers > 1 && isOn && !clock.kind.isModel
+        readsCounter = facts.hasTauOfGossip && clock.kind.isVirtual
+        let hasStamps =
+            facts.hasTauOfGossip && !readsCounter && clock.processes == nil && (isOn || options.keepsUpdateLog)
+        let stampsInMemory = max(1_024, UpdateOrder.mostBytes / MemoryLayout<UpdateTimes>.stride / run.workers)
+        stampCapacity = hasStamps ? (options.keepsUpdateLog ? .max : stampsInMemory) : 0
+        detectsInterruptions = run.workers > 1 && isOn && !clock.kind.isModel && !hasStamps
         samplesLockWaits = detectsInterruptions && !clock.sendsMessages
         countsSleep = samplesLockWaits && !hasMutex
         workers = run.workers

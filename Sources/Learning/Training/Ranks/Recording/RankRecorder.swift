@@ -70,6 +70,7 @@ final class RankRecorder {
         let plan = group.local.plan
         var result = result(state, kept: kept, own: own)
         result.figures = plan.algorithm.figures(of: workers)
+        if let figure = staleness.unstampedUpdates { result.figures.append(figure) }
         let evaluationStart = monotonicNanoseconds()
         let bytesPerIteration = state.updates == 0 ? 0 : Double(exchange.traffic.bytes) / Double(state.updates)
         result.figures += CodecHarm(group).figures(bytesPerIteration: bytesPerIteration)

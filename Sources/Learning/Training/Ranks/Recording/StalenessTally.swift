@@ -15,12 +15,14 @@ final class StalenessTally {
     /// The reconstructed order of the updates of each window (a server's part of the model). Empty if the workers keep
     /// no traces of their updates, or if there are too many workers.
     private let orders: [UpdateOrder]
+    private var stamps: StampMerge?
     private var overTime = StalenessOverTime()
 
     init(_ ranks: LocalRanks) {
         self.ranks = ranks
         computing = ranks.computing
         recording = ranks.plan.recording
+        stamps = recording.stampCapacity > 0 ? StampMerge(computing, capacity: recording.stampCapacity) : nil
         let hasOrders = recording.traceCapacity > 0 && ranks.plan.run.workers <= UpdateOrder.mostWorkers
         let windows = hasOrders ? ranks.plan.chunks : []
         orders = windows.map { _ in UpdateOrder(workers: ranks.plan.run.workers) }
@@ -28,6 +30,7 @@ final class StalenessTally {
 
     /// Adds the updates of a segment to `orders` and to the staleness over time.
     func note(updates: UInt64) {
+        stamps?.merge(until: updates)
         if recording.startUp.afterPause > 0 {
             for worker in computing { worker.recorder.firstCountedVersion = updates + recording.startUp.afterPause }
         }
@@ -38,6 +41,14 @@ final class StalenessTally {
         if recording.isOn && recording.unused == nil {
             overTime.note(updates: updates, computing.flatMap { $0.observers.map(\.staleness) })
         }
+    }
+
+    /// Says how many updates tau leaves out for lack of memory; nil if there are none.
+    var unstampedUpdates: AlgorithmFigure? {
+        guard let count = stamps?.leftOut, count > 0 else { return nil }
+        let text: FigureText =
+            "tau leaves out \(.count(Int(count))) updates, whose time stamps did not fit into memory; more evaluations would include them"
+        return AlgorithmFigure("unstampedUpdates", count, text: text, isRemark: true)
     }
 
     /// Appends the segment's updates, in the order in which they reached the first window. A `Twin` repeats that order.
@@ -77,7 +88,7 @@ final class StalenessTally {
         addNeighbourLags(to: &summary)
         if !orders.isEmpty { addWhoDelayedWhom(to: &summary, recorders) }
         if ranks.plan.chunks.count > 1 { addServersAndReads(to: &summary) }
-        if recording.hasModelledTimes, followsGradients, summary.all.count > 0 {
+        if recording.hasModelledTimes || stamps != nil, followsGradients, summary.all.count > 0 {
             summary.meanSecondsUnderWay = meanSecondsInFlight
         }
         addLockWaits(to: &summary)

@@ -37,7 +37,12 @@ final class UpdateRecorder: @unchecked Sendable {
     /// Updates that have read an earlier version belong to a start-up: see `RankRecording.startUp`.
     var firstCountedVersion: UInt64
 
+    /// The times of the updates since the last pause, in nanoseconds: see `RankRecording.stampCapacity`.
+    var stamps: [UpdateTimes] = []
+
     private let rank: Int
+    private let stampCapacity: Int
+    let readsCounter: Bool
     private let recordsStaleness: Bool
     private let detectsInterruptions: Bool
     /// Whether the times of updates are recorded.
@@ -58,6 +63,8 @@ final class UpdateRecorder: @unchecked Sendable {
     /// `windows` is the number of windows of the model.
     init(rank: Int, isServer: Bool, windows: Int, _ recording: RankRecording) throws(InputError) {
         self.rank = rank
+        stampCapacity = recording.stampCapacity
+        readsCounter = recording.readsCounter
         successive = recording.workers > 1 ? SuccessiveDelays(workers: recording.workers) : SuccessiveDelays()
         interrupted = InterruptedUpdates(workers: recording.workers) { [countsSleep = recording.countsSleep] in
             countsSleep ? threadContextSwitches() : threadInterruptions()
@@ -73,7 +80,7 @@ final class UpdateRecorder: @unchecked Sendable {
         let updatesBetweenRanks = 37
         let firstWaitSample = 1 + (LockWaits.period / 2 + updatesBetweenRanks * rank) % LockWaits.period
         updatesUntilWaitSample = recording.samplesLockWaits ? firstWaitSample : .max
-        keepsEvents = recording.keptEvents > 0
+        keepsEvents = recording.keptEvents > 0 && recording.stampCapacity == 0
         recordsTimes = recording.hasModelledTimes || keepsLog || hasLogFile
         let traceCapacity = isServer ? 0 : recording.traceCapacity
         var observers: [WindowObserver] = []
@@ -92,6 +99,8 @@ final class UpdateRecorder: @unchecked Sendable {
     func begin(_ run: RunHandle) {
         self.run = run
         if detectsInterruptions { interrupted.begin() }
+        // An array that grows would stall its worker. Unused room takes no memory.
+        if stampCapacity < .max { stamps.reserveCapacity(stampCapacity) }
     }
 
     /// Declares that the rank reads the model right after each of its updates, and first at version `read`.
@@ -148,6 +157,13 @@ final class UpdateRecorder: @unchecked Sendable {
         if detectsInterruptions && isCounted { interrupted.record(tau) }
         trace?.append(t: t, tau: tau)
         if _slowPath(waitedTicks != 0) { recordWait(t: t, tau: tau) }
+    }
+
+    /// Notes the seconds of an update's read and write, if there is room.
+    func stamp(read: Double, write: Double) {
+        guard stamps.count < stampCapacity else { return }
+        let end = UInt64(write * 1e9)
+        stamps.append(UpdateTimes(beforeRead: UInt64(read * 1e9), beforeWrite: end, afterWrite: end))
     }
 
     /// Records update `t` of window `chunk`, for a model in several windows.

@@ -35,6 +35,28 @@ extension RankWorker {
         recordUpdate(read: t, t: t, part: part)
     }
 
+    /// The start of an update of a worker's own model.
+    struct Read {
+        fileprivate let seconds: Double
+        /// The updates of all workers so far; nil unless the clock is virtual.
+        fileprivate let version: UInt64?
+    }
+
+    /// Call this before reading the worker's own model, if tau counts the updates of all workers.
+    func noteRead() -> Read {
+        let communicator = run.communicator
+        return Read(seconds: communicator.now, version: recorder.readsCounter ? communicator.countedUpdates : nil)
+    }
+
+    /// Counts the update that began with `read`, and records its tau, unless the ranks are in several processes.
+    ///
+    /// Threads only note the times, which a pause turns into tau. Reading the run's count would slow them down.
+    func countUpdate(after read: Read) {
+        recorder.stamp(read: read.seconds, write: run.communicator.now)
+        let t = run.communicator.countUpdate()
+        if let version = read.version { recordUpdate(read: version, t: t, readSeconds: read.seconds) }
+    }
+
     /// Counts a gradient that goes into no update. It is neither a step nor a sample of the run. See
     /// `ExchangeShape.mayDrop`.
     public func recordDropped() { recorder.recordDropped(minibatch: ended) }
