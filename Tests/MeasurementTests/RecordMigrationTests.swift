@@ -50,6 +50,16 @@ import Testing
             try migrated { set("settings", "algorithm", to: "push-sum", in: &$0) }.staleness.counts == .neighbourAge)
     }
 
+    @Test(arguments: [false, true]) func `ad-psgd counts tau only since it has the former count as a figure`(
+        hasFigure: Bool
+    ) throws {
+        let run = try migrated { run in
+            set("exchange", "collective", to: "pairwise average", in: &run)
+            if hasFigure { run["missedAveragings"] = ["mean": 0.9, "max": 2] }
+        }
+        #expect(run.staleness.counts == (hasFigure ? .staleness : .averagings))
+    }
+
     @Test(arguments: [[0, 0], [0, 1]]) func `workers on one CPU took turns`(cpus: [Int]) throws {
         let run = try migrated { run in
             run["exchange"] = nil

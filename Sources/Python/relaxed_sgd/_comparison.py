@@ -24,13 +24,26 @@ _AXES = {
 }
 
 
-def series(records: Sequence[Record]) -> list[tuple[str, list[int]]]:
-    """Groups runs as `relaxed report` does. Returns each name and run indices."""
+def _described_series(records: Sequence[Record]) -> list[dict[str, Any]]:
     if not records:
         return []
     file = json.dumps({"schema": 1, "runs": records}).encode()
-    found = json.loads(c.text(c.library().relaxed_series, file))
-    return [(own["name"], own["runs"]) for own in found]
+    return list(json.loads(c.text(c.library().relaxed_series, file)))
+
+
+def series(records: Sequence[Record]) -> list[tuple[str, list[int]]]:
+    """Groups runs as `relaxed report` does. Returns each name and run indices."""
+    return [(own["name"], own["runs"]) for own in _described_series(records)]
+
+
+def counts(records: Sequence[Record]) -> list[str]:
+    """What the staleness of each run counts: "staleness" for tau, also in old records."""
+    found = {
+        place: counted
+        for own in _described_series(records)
+        for place, counted in zip(own["runs"], own["counts"])
+    }
+    return [found[place] for place in range(len(records))]
 
 
 def labels(records: Sequence[Record]) -> list[str]:
@@ -72,9 +85,9 @@ def table(records: Sequence[Record], columns: Sequence[str]) -> str:
     """A table with a line for each run, showing these metrics of its kept model."""
     lines = [["run", *columns, "status"]]
     for label, record in zip(labels(records), records):
-        # Show no values for a diverged run, because the model it kept is an earlier
-        # one.
-        point = {} if record["status"] == "diverged" else kept_point(record)
+        # The model that a diverged run has kept is an earlier one, and a log has none.
+        lacks_model = record["status"] == "diverged" or is_of_log(record)
+        point = {} if lacks_model else kept_point(record)
         values = [_value(point, column) for column in columns]
         cells = ["-" if math.isnan(value) else f"{value:.5g}" for value in values]
         lines.append([label, *cells, record["status"]])

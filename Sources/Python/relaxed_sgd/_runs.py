@@ -156,7 +156,9 @@ class Run:
 
     def _identity(self) -> dict[str, Any]:
         settings = self.record["settings"]
-        keys = ("algorithm", "workers", "batchSize", "stepSize", "seed")
+        keys = ["algorithm", "workers"]
+        if not _comparison.is_of_log(self.record):
+            keys += ["batchSize", "stepSize", "seed"]
         identity = {key: settings[key] for key in keys if key in settings}
         return {
             **identity,
@@ -164,7 +166,9 @@ class Run:
             "status": self.status,
         }
 
-    def _summary(self) -> dict[str, Any]:
+    def _summary(self, counts: str) -> dict[str, Any]:
+        if _comparison.is_of_log(self.record):
+            return {"updates": self.record["updates"], **self._delays(counts)}
         point = self._kept_point()
         if self.status == "diverged":
             # Drop the metrics. The run has kept an earlier model, whose loss would look
@@ -175,14 +179,14 @@ class Run:
             **point,
             "updatesPerSecond": self.record.get("updatesPerSecond"),
             "secondsToTarget": self.record.get("secondsToTarget"),
-            **self._delays(),
+            **self._delays(counts),
         }
 
-    def _delays(self) -> dict[str, Any]:
+    def _delays(self, counts: str) -> dict[str, Any]:
         tau = self.record.get("staleness") or {}
         tau = {} if tau.get("method") == "off" else tau
         values = {key: tau.get(key) for key in ("mean", "p50", "p99", "max")}
-        return {_NAMES_OF_COUNTS.get(tau.get("counts", ""), "staleness"): values}
+        return {_NAMES_OF_COUNTS.get(counts, "staleness"): values}
 
 
 def _contains(text: str, note: str) -> bool:
@@ -386,10 +390,11 @@ class Runs(Sequence[Run]):
         return frame
 
     def _run_rows(self, *, points: bool) -> list[dict[str, Any]]:
+        counts = _comparison.counts([run.record for run in self])
         rows = [
             {"run": index, **run._identity(), **figures}
-            for index, run in enumerate(self._runs)
-            for figures in (run.record["points"] if points else [run._summary()])
+            for index, (run, counted) in enumerate(zip(self, counts))
+            for figures in (run.record["points"] if points else [run._summary(counted)])
         ]
         for study in [] if points else prices([run.record for run in self]):
             for index, row in study.row_of.items():

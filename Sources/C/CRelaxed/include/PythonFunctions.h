@@ -18,8 +18,8 @@ int relaxed_describe(char *text, size_t capacity, size_t *length);
 int relaxed_summarise(const char *records, char *text, size_t capacity, size_t *length);
 
 /// Groups the runs of a record file's JSON into series, and names them as `relaxed report` does. The result is a JSON
-/// list in which each series has a `name` and the indices of its `runs`. It is copied in the same way as by
-/// `relaxed_job_text`.
+/// list in which each series has a `name`, the indices of its `runs`, and what the staleness of each of them `counts`.
+/// It is copied in the same way as by `relaxed_job_text`.
 int relaxed_series(const char *record, char *text, size_t capacity, size_t *length);
 
 /// Reports the staleness study in a record file's JSON. The result is a JSON object with the `text` that `relaxed staleness`

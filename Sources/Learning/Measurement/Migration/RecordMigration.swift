@@ -59,7 +59,11 @@ package enum RecordMigration {
 
     /// Until 0.10, `ad-psgd` and `push-sum` stored their own counts as staleness.
     private static func markCountsOfGossip(of run: inout RunRecord) {
-        if run.figures["delayUnit"] as String? != nil {
+        struct Averagings: Codable {}
+        // The first records did not name the unit. Today's have the former count as a figure.
+        let lacksFigure = run.figures["missedAveragings"] as Averagings? == nil && run.updates > 0
+        let isOldPairwise = run.exchange?.collective == "pairwise average" && lacksFigure && run.staleness.all.count > 0
+        if isOldPairwise || run.figures["delayUnit"] as String? != nil {
             run.figures["delayUnit"] = String?.none  // Removes the key.
             run.staleness.counts = .averagings
         } else if run.staleness.perNeighbour != nil, SettingTree(parsing: run.settings.algorithm).name == "push-sum" {

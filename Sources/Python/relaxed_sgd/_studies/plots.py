@@ -81,6 +81,8 @@ def _label_plainly(ax: Any) -> None:
 
 def tau(records: Sequence[Record], ax: Any) -> Any:
     """Draws the distribution of tau of each series that has stale gradients."""
+    counted = _comparison.counts(records)
+    records = [own for own, name in zip(records, counted) if name == "staleness"]
     histograms = {
         name: counts
         for name, places in _comparison.series(records)
@@ -112,9 +114,7 @@ def _pooled(records: Sequence[Record]) -> Counter[int]:
     """The updates with each tau, over these runs."""
     counts: Counter[int] = Counter()
     for record in records:
-        own = record.get("staleness") or {}
-        if own.get("counts") != "merge-delay":
-            counts.update(dict(own.get("histogram") or ()))
+        counts.update(dict((record.get("staleness") or {}).get("histogram") or ()))
     return counts
 
 

@@ -97,6 +97,8 @@ def test_a_log_is_drawn_with_other_runs(tmp_path):
     with recorder.write():
         pass
     joined = train(Logistic().problem(), algorithm="asgd") + recorder.result()
+    of_log = joined.to_pandas().iloc[-1]
+    assert of_log[["loss", "seconds", "seed", "batchSize"]].isna().all()
     names = [text.get_text() for text in joined.plot().get_legend().get_texts()]
     assert len(names) == 2 and "asgd" in names[0] and "own" in names[1]
     joined.report(tmp_path / "tau.svg", figure="staleness")

@@ -96,6 +96,22 @@ def test_pandas_keeps_other_counts_apart_from_tau():
     assert list(frame["neighbourAge.mean"].notna()) == is_push_sum
 
 
+def test_the_old_count_of_gossip_is_neither_listed_nor_drawn_as_tau(tmp_path):
+    path = tmp_path / "old.json"
+    train(data=LOGISTIC.problem(), algorithm="ad-psgd", workers=4, json=path)
+    old = json.loads(path.read_text())
+    for record in old.get("runs", [old]):
+        del record["missedAveragings"]
+        mean = record["staleness"]["mean"]
+    (tmp_path / "copy.json").write_text(json.dumps(old))
+    runs = rs.load(tmp_path / "copy.json")
+    frame = runs.to_pandas()
+    assert frame["missedAveragings.mean"][0] == mean
+    assert "staleness.mean" not in frame
+    with pytest.raises(ValueError, match="no tau"):
+        runs.plot("tau")
+
+
 def test_pandas_gets_the_summary_that_the_report_has(tmp_path):
     runs = train(
         LOGISTIC.problem(),
