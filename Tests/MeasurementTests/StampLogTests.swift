@@ -53,13 +53,14 @@ import Testing
     }
 
     @Test(arguments: [
-        (header + "0,1,2,3\n\n0,5,4,6\n", "f0:4", "the time stamps 5, 4 and 6 ns"),
-        (header + "0,4,6,5\n", "f0:2", "the time stamps 4, 6 and 5 ns"),
+        (header + "0,1,2,3\n\n0,5,4,6\n", "f0:4", "a time stamp below"),
+        (header + "0,4,6,5\n", "f0:2", "a time stamp below"),
         (header + "0,1,2,9\n0,5,10,11\n", "f*", "a read of worker 0 at 5 ns"),
         (header + "0,-1,2,3\n", "f0:2", "beforeReadNs \"-1\""), (header + "0,1,2,1e19\n", "f0:2", "afterWriteNs"),
         (header + "0,1,nan,3\n", "f0:2", "beforeWriteNs"), (header + "0.5,1,2,3\n", "f0:2", "worker \"0.5\""),
         (header + "0,1,2,3\n0,4,5\n", "f0:3", "\"0,4,5\""), (header, "f*", "no update"),
         ("worker,beforeRead,beforeWrite,afterWrite\n0,1,2,3\n", "f0", "\"worker,beforeRead,"),
+        ("rank,read,write,done\n0,1,2,3\n", "f0", "\"rank,read,"),
         ("beforeReadNs,beforeWriteNs,afterWriteNs\n1,2,3\n", "f0", "\"beforeReadNs,"),
     ]) func `unusable stamps are refused with their place`(text: String, place: String, found: String) {
         let error = #expect(throws: InputError.self) { try read(text) }

@@ -20,6 +20,20 @@ import Testing
         #expect(run["settings.algorithm"] == name)
     }
 
+    @Test func `files without a common beginning are named after the first`() throws {
+        _ = try workspace.shell("cp own/rank0.csv a.csv && cp own/rank1.csv b.csv")
+        #expect(try workspace.runs("staleness --log a.csv b.csv")[0]["settings.algorithm"] == "a.csv and 1 more")
+    }
+
+    /// Worker 1 makes 100 updates while worker 0 is paused within its only one.
+    @Test func `workers that took turns on a core are named as such`() throws {
+        let slice = (1...100).map { "1,\(10 * $0),\(10 * $0 + 8),\(10 * $0 + 9)\n" }
+        try workspace.write(
+            "turns.csv", "worker,beforeReadUs,beforeWriteUs,afterWriteUs\n0,0,2000,2001\n" + slice.joined())
+        #expect(try workspace.relaxed("staleness --log turns.csv").output.contains(/taken\sturns/))
+        #expect(try !workspace.relaxed("staleness --log own").output.contains(/taken\sturns/))
+    }
+
     @Test func `the output has the overlap and the age`() throws {
         let text = try workspace.relaxed("staleness --log own").output
         #expect(text.contains("overlap") && text.contains(/mean age .* is 16\.\d+ us/), "\(text)")

@@ -8,7 +8,7 @@ import Platform
 /// The logs of one run of another program.
 struct LogFiles {
     let paths: [String]
-    /// What results call the run: the file or folder that the user has named, or a pattern for several.
+    /// What results call the run: the file or folder that the user has named, or what stands for several.
     let name: String
 
     /// `text` has a path in each line. A folder stands for its CSV files, which may be compressed.
@@ -22,7 +22,8 @@ struct LogFiles {
         }
         self.paths = paths
         let commonStart = named.reduce(named[0]) { String(zip($0, $1).prefix { $0 == $1 }.map(\.0)) }
-        name = named.count == 1 ? named[0] : commonStart + "*"
+        let isTelling = !commonStart.isEmpty && !commonStart.hasSuffix("/")
+        name = named.count == 1 ? named[0] : isTelling ? commonStart + "*" : "\(named[0]) and \(named.count - 1) more"
     }
 
     /// Nil unless `folder` is a folder.

@@ -178,7 +178,8 @@ struct DelayColumns {
             }
             throw InputError(
                 at: name, found: "column \(delayColumns[k] + 1) \(found)",
-                expected: "the delays of a worker in each column, or a header that names one column tau")
+                expected: "the delays of a worker in each column, or a header that names one column tau; "
+                    + "time stamps need the header \(StampLog.form)")
         }
     }
 

@@ -74,8 +74,10 @@ enum DelayText {
         if columns.tau != nil { return .delays }
         if columns.mentionsStamps { return .stamps }
         let words = first.fields.map { $0.lowercased() }
-        let isMisspelt = words.count > 2 && words.contains { $0.hasPrefix("write") || $0.hasSuffix("version") }
-        return isMisspelt ? .versions : .delays
+        guard words.count > 2 else { return .delays }
+        if words.contains(where: { $0.hasSuffix("version") }) { return .versions }
+        guard words.contains(where: { $0.hasPrefix("write") }) else { return .delays }
+        return words.count == StampLog.columns.count ? .stamps : .versions
     }
 
     /// Whether the first row has three whole numbers. Further fields are allowed if they are empty in the first 1,000

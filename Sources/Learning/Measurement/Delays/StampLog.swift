@@ -29,7 +29,7 @@ struct StampLog {
                 afterWrite: UInt64(reader.value(3)))
             guard times.beforeRead <= times.beforeWrite, times.beforeWrite <= times.afterWrite else {
                 throw reader.refusal(
-                    found: "the time stamps \(times.beforeRead), \(times.beforeWrite) and \(times.afterWrite) ns",
+                    found: "a time stamp below the one before it",
                     expected: "beforeRead <= beforeWrite <= afterWrite, from a monotonic clock")
             }
             let worker = try workers.index(of: reader.value(0), in: table.name)

@@ -29,7 +29,7 @@ struct RaceVerdict {
     static func omissions(in configs: [StudiedConfig]) -> [String] {
         configs.filter { $0.race?.omission != nil && !$0.wasOnlyTimed }.grouped(by: \.race?.omission).map { group in
             let titles = group.titles(among: configs)
-            let named = " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
+            let named = " for " + (titles.prefix(3) + (titles.count > 3 ? ["others"] : [])).listed("and for")
             let which = group.count == configs.count(where: { !$0.wasOnlyTimed }) ? "" : named
             return "The time to a good model is unknown\(which): \(group[0].race?.omission ?? "")."
         }

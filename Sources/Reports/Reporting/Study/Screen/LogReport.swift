@@ -25,10 +25,19 @@ package struct LogReport {
         }
         let together = record.staleness.shareTogether.flatMap { share in
             share < 0.9
-                ? "Two workers trained together for only \(Quantity.percent(share)) of their time, because they began "
-                    + "or ended at different times. That lowers tau." : nil
+                ? "An average pair of workers trained together for only \(Quantity.percent(share)) of their time, "
+                    + "because they began or ended at different times. That lowers tau." : nil
         }
-        return [age, together].compactMap(\.self)
+        let turns =
+            "Most updates miss none, and a few miss very many. So the workers may have taken turns on the cores. "
+            + "Give each a free core, or tau shows the scheduler's time slices."
+        return [age, together, age != nil && suggestsTurns ? turns : nil].compactMap(\.self)
+    }
+
+    /// A worker that has a core to itself for a whole time slice misses nothing, and then the slices of all others.
+    private var suggestsTurns: Bool {
+        let all = record.staleness.all
+        return all.p90 == 0 && all.max > 10 * UInt64(record.settings.workers)
     }
 
     /// How well probability distributions fit tau, after an empty line. Empty if none was fitted.
