@@ -12,6 +12,8 @@ from numpy.typing import NDArray
 Floats = NDArray[np.float32]
 Indices = NDArray[np.int64]
 
+_FLOAT32 = np.dtype(np.float32)
+
 
 def as_numpy(value: Any, keyword: str) -> NDArray[Any]:
     """The value as a numpy array, without a copy where that is possible."""
@@ -24,7 +26,8 @@ def as_numpy(value: Any, keyword: str) -> NDArray[Any]:
         value = value.detach()
         value = value.float() if value.dtype == torch.bfloat16 else value
         value = value if value.layout == torch.strided else value.to_dense()
-    if isinstance(value, np.ndarray) and np.any(getattr(value, "_mask", False)):
+    mask = getattr(value, "_mask", None) if isinstance(value, np.ndarray) else None
+    if mask is not None and np.any(mask):
         raise ValueError(
             f"{keyword}: found masked values, expected numbers; use .filled(...)"
         )
@@ -33,7 +36,8 @@ def as_numpy(value: Any, keyword: str) -> NDArray[Any]:
     except (ValueError, RuntimeError) as error:
         raise ValueError(f"{keyword}: found no array of one shape: {error}") from None
     # numpy does not know JAX's bfloat16 as a kind of float.
-    return array.astype(np.float32) if array.dtype.name == "bfloat16" else array
+    is_bfloat16 = array.dtype.type.__name__ == "bfloat16"
+    return array.astype(np.float32) if is_bfloat16 else array
 
 
 def as_numbers(value: Any, keyword: str) -> NDArray[Any]:
@@ -49,9 +53,15 @@ def as_numbers(value: Any, keyword: str) -> NDArray[Any]:
 
 def as_floats(value: Any, keyword: str) -> Floats:
     """The value as a contiguous array of float32. Numbers that are too large become inf."""
+    array = as_numbers(value, keyword)
+    if (
+        array.dtype == _FLOAT32
+        and (flags := array.flags).c_contiguous
+        and flags.aligned
+    ):
+        return array
     with np.errstate(over="ignore"):
-        floats: Floats = np.require(as_numbers(value, keyword), np.float32, ["C", "A"])
-    return floats
+        return array.astype(np.float32, order="C")
 
 
 def as_number(value: Any, keyword: str) -> float:
@@ -68,7 +78,9 @@ def as_count(value: Any, keyword: str, least: int = 1, bits: int = 63) -> int:
 
     The range is checked here, because ctypes would silently drop the higher bits.
     """
-    is_whole = hasattr(value, "__index__") and np.ndim(value) == 0
+    is_whole = type(value) is int or (
+        hasattr(value, "__index__") and np.ndim(value) == 0
+    )
     if not (is_whole and least <= operator.index(value) < 1 << bits):
         found = repr(value) if np.ndim(value) == 0 else type(value).__name__
         raise ValueError(

@@ -7,13 +7,24 @@ import os
 import threading
 import weakref
 from collections.abc import Sequence
-from typing import Any, overload
+from typing import Any, NamedTuple, overload
 
 import numpy as np
-from numpy.typing import NDArray
 
 from . import _library as c
 from ._arrays import Floats, as_count, as_floats, as_numpy
+
+# An array of this type passes a buffer's address several times as fast as numpy does.
+_START = ctypes.c_char * 0
+_EXTENTS = ctypes.c_int64 * c.MAX_DIMENSIONS
+_MOST_LAYOUTS = 1024
+
+
+class _Layout(NamedTuple):
+    """What a call needs to know about a shape."""
+
+    extents: ctypes.Array[ctypes.c_int64]
+    max_bytes: int
 
 
 class _Coder:
@@ -27,6 +38,7 @@ class _Coder:
         self._name = name
         self._seed = as_count(seed, "seed", least=0, bits=64)
         self._step = 0
+        self._layouts: dict[tuple[int, ...], _Layout] = {}
         self._open(has_feedback=has_feedback)
 
     def __repr__(self) -> str:
@@ -34,12 +46,19 @@ class _Coder:
 
     def max_bytes(self, shape: int | Sequence[int]) -> int:
         """The size that the buffer `out` of `encode` needs for an array of this shape."""
-        extents = [as_count(n, "shape", least=0) for n in np.atleast_1d(shape)]
-        size = ctypes.c_size_t()
-        _check(
-            c.library().relaxed_encoded_bound(self._handle(), *_shape(extents), size)
-        )
-        return size.value
+        extents = (as_count(n, "shape", least=0) for n in np.atleast_1d(shape))
+        return self._layout(tuple(extents)).max_bytes
+
+    def _layout(self, shape: tuple[int, ...]) -> _Layout:
+        if known := self._layouts.get(shape):
+            return known
+        extents, size = (ctypes.c_int64 * len(shape))(*shape), ctypes.c_size_t()
+        bound = c.library().relaxed_encoded_bound
+        _check(bound(self._handle(), extents, len(shape), size))
+        if len(self._layouts) >= _MOST_LAYOUTS:
+            self._layouts.clear()
+        layout = self._layouts[shape] = _Layout(extents, size.value)
+        return layout
 
     def decode(self, data: Any, *, out: Any = None) -> Floats:
         """The array of float32 that the bytes stand for, with its original shape.
@@ -48,43 +67,44 @@ class _Coder:
             data: Bytes from `encode` of any codec. Damaged ones raise ValueError.
             out: A contiguous array or tensor of float32 with that shape, to write to.
         """
-        source = _bytes_of(data, "data")
-        extents, dimensions = (ctypes.c_int64 * c.MAX_DIMENSIONS)(), ctypes.c_int()
-        message = (source.ctypes.data, source.size)
+        source = data if type(data) is bytes else _bytes_of(data, "data")
+        extents, dimensions = _EXTENTS(), ctypes.c_int()
+        message = (_address(source), len(source))
         _check(c.library().relaxed_encoded_shape(*message, extents, dimensions))
         shape = tuple(extents[: dimensions.value])
         values = np.empty(shape, np.float32) if out is None else _writable(out, shape)
         decode = c.library().relaxed_decode
-        _check(decode(self._handle(), *message, values.ctypes.data, values.size))
+        _check(decode(self._handle(), *message, _address(values), values.size))
         return values
 
     def _encode(
         self, values: Floats, out: Any, step: int | None, step_size: float
     ) -> bytes | memoryview:
-        size = self.max_bytes(values.shape)
-        target = np.empty(size, np.uint8) if out is None else _bytes_of(out, "out")
-        if not target.flags.writeable or target.size < size:
+        extents, size = self._layout(values.shape)
+        target = np.empty(size, np.uint8).data if out is None else _bytes_of(out, "out")
+        if target.readonly or len(target) < size:
             raise ValueError(
-                f"out: found {target.size} {'' if target.flags.writeable else 'read-only '}"
+                f"out: found {len(target)} {'read-only ' * target.readonly}"
                 f"bytes, expected at least {size} writable ones; see max_bytes"
             )
         length = ctypes.c_size_t()
         result = c.library().relaxed_encode(
             self._handle(),
-            values.ctypes.data,
-            *_shape(values.shape),
+            _address(values),
+            extents,
+            values.ndim,
             self._seed,
             self._next_step()
             if step is None
             else as_count(step, "step", least=0, bits=64),
             step_size,
-            target.ctypes.data,
-            target.size,
+            _address(target),
+            len(target),
             length,
         )
         _check(result)
         written = target[: length.value]
-        return written.tobytes() if out is None else written.data
+        return written.tobytes() if out is None else written
 
     def _next_step(self) -> int:
         with self._lock:
@@ -229,7 +249,8 @@ class ErrorFeedback(_Coder):
 
 
 def _check(result: int) -> None:
-    c.check(result, lambda message: message.removeprefix("--"))
+    if result != c.OK:
+        c.check(result, lambda message: message.removeprefix("--"))
 
 
 def _close(handle: int, process: int) -> None:
@@ -237,14 +258,20 @@ def _close(handle: int, process: int) -> None:
         c.library().relaxed_codec_close(handle)
 
 
-def _shape(extents: Sequence[int]) -> tuple[ctypes.Array[ctypes.c_int64], int]:
-    return (ctypes.c_int64 * len(extents))(*extents), len(extents)
+def _address(buffer: Any) -> Any:
+    """The start of a contiguous buffer, as an argument of a C function."""
+    if type(buffer) is bytes:
+        return buffer
+    try:
+        return _START.from_buffer(buffer)
+    except TypeError:  # The buffer is read-only.
+        return np.asarray(buffer).ctypes.data
 
 
-def _bytes_of(buffer: Any, keyword: str) -> NDArray[np.uint8]:
+def _bytes_of(buffer: Any, keyword: str) -> memoryview:
     source: Any = as_numpy(buffer, keyword) if hasattr(buffer, "detach") else buffer
     try:
-        return np.frombuffer(memoryview(source).cast("B"), np.uint8)
+        return memoryview(source).cast("B")
     except TypeError:
         raise ValueError(
             f"{keyword}: found {type(buffer).__name__}, expected contiguous bytes"
@@ -254,7 +281,10 @@ def _bytes_of(buffer: Any, keyword: str) -> NDArray[np.uint8]:
 def _writable(out: Any, shape: tuple[int, ...]) -> Floats:
     # Check the type of `out` itself. If it were converted, the result would be written
     # to a copy and lost.
-    is_float32 = str(getattr(out, "dtype", "")) in ("float32", "torch.float32")
+    if isinstance(out, np.ndarray):
+        is_float32 = out.dtype == np.float32
+    else:
+        is_float32 = str(getattr(out, "dtype", "")) in ("float32", "torch.float32")
     if is_float32 and not getattr(out, "is_sparse", False):
         array = as_numpy(out, "out")
         if array.shape == shape and array.flags.c_contiguous and array.flags.behaved:

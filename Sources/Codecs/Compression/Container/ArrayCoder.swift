@@ -13,6 +13,8 @@ package final class ArrayCoder {
     private let hasFeedback: Bool
     /// The codec for the most recent shape, and the name to store in containers, which is nil for an empty array.
     private var encoder: (shape: [Int], codec: any Codec, name: String?)?
+    /// The latest head of `encoder`. Making one takes longer than encoding a small array, and most codecs need only one.
+    private var latestHead: (payloadBytes: Int, bytes: [UInt8]) = (0, [])
     /// The state of error feedback, created by the first encoding. After that, the shape cannot change.
     private var feedback: ErrorFeedback?
     private var decoder: (name: String, codec: any Codec)?
@@ -45,7 +47,7 @@ package final class ArrayCoder {
     package func maximumBytes(shape: [Int]) throws(InputError) -> Int {
         let codec = try codec(for: shape)
         let checksumBytes = TensorContainer.end(CRC32()).count
-        return head(payloadBytes: 0).count + codec.maximumEncodedBytes + checksumBytes
+        return latestHead.bytes.count + codec.maximumEncodedBytes + checksumBytes
     }
 
     /// Writes the container of a row-major array, and returns its length. `stepSize` is used by error feedback, and
@@ -63,7 +65,7 @@ package final class ArrayCoder {
         }
         let codec = try codec(for: shape)
         // The length of the head does not depend on the payload's length, so the head can be written afterwards.
-        let payloadStart = head(payloadBytes: 0).count
+        let payloadStart = latestHead.bytes.count
         if hasFeedback && feedback == nil { feedback = try ErrorFeedback(codec) }
         // Some codecs read only the elements that they sample. A non-finite value among the others would stay in the
         // residual.
@@ -80,7 +82,8 @@ package final class ArrayCoder {
                 ?? codec.encode(values, draw: draw, into: &room)
         }
         let payloadEnd = payloadStart + payloadBytes
-        unsafe bytes.copyBytes(from: head(payloadBytes: payloadBytes))
+        if payloadBytes != latestHead.payloadBytes { makeHead(payloadBytes: payloadBytes) }
+        unsafe bytes.copyBytes(from: latestHead.bytes)
         var checksum = CRC32()
         unsafe checksum.add(RawSpan(_unsafeBytes: bytes).extracting(first: payloadEnd))
         let end = TensorContainer.end(checksum)
@@ -112,6 +115,7 @@ package final class ArrayCoder {
         // Store no codec name for an empty array: the name could include settings that are invalid when it is parsed
         // again.
         encoder = (shape, codec, count == 0 ? nil : codec.name)
+        makeHead(payloadBytes: 0)
         return codec
     }
 
@@ -124,11 +128,11 @@ package final class ArrayCoder {
         try estimate.requireFit(at: "the array", "a workspace for \(floats) floats")
     }
 
-    /// The bytes of a container that precede the payload, for the array shape that was used last.
-    private func head(payloadBytes: Int) -> [UInt8] {
-        TensorContainer.start(tensorCount: 1)
-            + TensorContainer.head(
-                name: "tensor", type: "F32", codec: encoder?.name, shape: encoder?.shape ?? [], bytes: payloadBytes)
+    /// Makes the bytes of a container that precede the payload, for the array shape that was used last.
+    private func makeHead(payloadBytes: Int) {
+        let ofTensor = TensorContainer.head(
+            name: "tensor", type: "F32", codec: encoder?.name, shape: encoder?.shape ?? [], bytes: payloadBytes)
+        latestHead = (payloadBytes, TensorContainer.start(tensorCount: 1) + ofTensor)
     }
 
     // MARK: Decoding
