@@ -129,7 +129,7 @@ package final class DataSection: OptionSection {
         """
         How to scale columns: by-kind (measurements to mean 0 and standard deviation 1, pixels to 0...1), log (heavy \
         tails get a logarithm first), all (categories, too) or none. Default: by-kind; log for sparse tables with \
-        classes; for LIBSVM none, unless train chooses the algorithm and step size.
+        classes; for LIBSVM none, unless the magnitudes differ greatly or a network takes dense rows.
         """, .problems, OptionTraits(rare: true, soughtAs: ["standardize", "normalize", "scale"]))
 
     package var rules: [OptionRule] {

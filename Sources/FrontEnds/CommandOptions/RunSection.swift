@@ -77,7 +77,7 @@ package final class RunSection: OptionSection {
         OptionTraits(
             soughtAs: ["iterations", "passes"],
             help: [
-                .staleness: "Passes over the rows. Default: 5 to 40, rising with N.",
+                .staleness: "Passes over the rows. Default: up to 40, rising with N, and fewer to fit the budget.",
                 .theory: "Passes over the rows. Default: 5.", .advise: "Passes over the rows. Default: 2.",
             ]))
 
@@ -103,7 +103,7 @@ package final class RunSection: OptionSection {
                 .train: "B, the rows in a worker's minibatch. Default: depends on the data and the algorithm.",
                 .staleness:
                     "B, the rows in a worker's minibatch. Default: 64. asgd, hogwild and the like take 1, or 32 for a "
-                    + "neural network unless --step-size is given.",
+                    + "neural network unless --step-size is given, or 128 without data and model.",
                 .theory: "B, the rows in a worker's minibatch. Default: 64.",
                 .advise: "B, the rows in a worker's minibatch. Default: 64.",
             ]))
