@@ -32,6 +32,23 @@ import Testing
         #expect(outcome.code == 0, "\(outcome.errors)")
     }
 
+    @Test func `a swept time has one place on the axis for all algorithms`() throws {
+        try train("swept.json", "--algorithm hogwild:layout=shared,asgd --workers 2 --sweep compute=2us,8us")
+        let outcome = try workspace.relaxed("report swept.json --figure staleness-by-compute --out points.csv")
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        let text = try workspace.text("points.csv")
+        #expect(text.ranges(of: ",2e-06 s,").count == 2 && text.ranges(of: ",8e-06 s,").count == 2, "\(text)")
+    }
+
+    @Test func `a study without a single worker exports its table of tau`() throws {
+        let options =
+            "--algorithm asgd --workers 4 --epochs 1 --repeats 0 --step-size 0.02 --clock virtual --compute 1ms"
+        try record("study.json", "staleness data \(options)")
+        try #require(try workspace.relaxed("report study.json --out study.md").code == 0)
+        let text = try workspace.text("study.md")
+        #expect(text.contains("p99 tau") && text.contains("loss"), "\(text)")
+    }
+
     @Test func `a page has a figure for everything that its records know`() throws {
         try train(
             "shared.json", "--algorithm sgd,asgd --workers 2 --seeds 2 --evaluations-per-epoch 2 --staleness exact")

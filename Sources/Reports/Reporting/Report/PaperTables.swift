@@ -9,8 +9,15 @@ extension ReportFigures {
         let ofStudy = studyTables.map(\.table.paperTable)
         let showsRuns = ofStudy.isEmpty || targetLoss != nil
         let ofRuns = showsRuns ? runsPaperTable(targetLoss) : nil
-        return [ofRuns].compactMap(\.self) + ofStudy
+        return [ofStudy.isEmpty ? tauOfPlainStudy : nil, ofRuns].compactMap(\.self) + ofStudy
             + zip(records, StoredRecord.shortNames(of: records)).compactMap { BenchTable($0)?.paperTable(from: $1) }
+    }
+
+    /// The table of tau for a study that has compared nothing, so that only its command tells it from a training.
+    private var tauOfPlainStudy: PaperTable? {
+        guard records.contains(where: { $0.content.commandLine?.dropFirst().first == "staleness" }) else { return nil }
+        let table = StudyTable(tauOf: studiedConfigs)
+        return table.configs.isEmpty ? nil : table.paperTable
     }
 
     /// The main tables of a staleness study; empty for other runs.

@@ -134,6 +134,7 @@ struct RunSettings {
         set(.l2, number: settings.l2)
         set(.noIntercept, settings.intercept ? nil : "")
         set(.modelIn, record.modelIn)
+        set(.compute, record.identity?[.compute].flatMap(Double.init).map { "\($0) s" })
         guard let network = record.network else { return }
         set(.hidden, network.hidden.isEmpty ? nil : network.hidden.map { "\($0)" }.joined(separator: ","))
         set(.activation, network.activation)

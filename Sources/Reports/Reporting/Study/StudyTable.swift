@@ -33,24 +33,30 @@ struct StudyTable {
     /// The main tables for a page or a paper, with their titles. They have the columns of the terminal's tables, and
     /// legends that need no other text.
     static func main(of configs: [StudiedConfig]) -> [(title: String, table: StudyTable)] {
-        let errors = "± is a standard error"
-        // The first column is N, which every table has.
-        let ofTau = StudyColumn.ofTau.dropFirst().map { StudyColumn(header: $0.header + " tau", cell: $0.cell) }
         let races = RaceVerdict.all(of: configs)
         let ofTime = races.isEmpty ? StudyColumn.ofSpeed(configs) + [.stoppedAfter] : StudyColumn.ofGains
         let target = races.count == 1 ? races[0].onTarget : "Each problem has its own target."
         let onBaseline = races.isEmpty ? nil : "All columns compare with the best single worker. \(target)"
-        let onGains = [errors, onBaseline] + StudyColumn.remarks(onGainsOf: configs)
-        let onTau = [
-            "tau: the number of updates that a gradient has missed", errors,
-            configs.contains { $0.overlap != nil } ? StudyColumn.meaningOfOverlap : nil,
-        ]
+        let onGains = [meaningOfErrors, onBaseline] + StudyColumn.remarks(onGainsOf: configs)
         let all = [
-            ("Staleness", StudyTable(configs, ofTau + StudyColumn.ofOverlap, remarks: onTau)),
+            ("Staleness", StudyTable(tauOf: configs)),
             ("What the workers gain", StudyTable(configs, ofTime, remarks: onGains + StudyDistance(configs).sentences)),
             ("The final loss", StudyTable(excessLossesOf: configs)),
         ]
         return all.filter { _, table in !table.configs.isEmpty }
+    }
+
+    private static let meaningOfErrors = "± is a standard error"
+
+    /// The columns of the printed table of tau.
+    init(tauOf configs: [StudiedConfig]) {
+        // The first column is N, which every table has.
+        let ofTau = StudyColumn.ofTau.dropFirst().map { StudyColumn(header: $0.header + " tau", cell: $0.cell) }
+        let remarks = [
+            "tau: the number of updates that a gradient has missed", Self.meaningOfErrors,
+            configs.contains { $0.overlap != nil } ? StudyColumn.meaningOfOverlap : nil,
+        ]
+        self.init(configs, ofTau + StudyColumn.ofOverlap, remarks: remarks)
     }
 
     private static func remarks(onExcessLossesOf configs: [StudiedConfig]) -> [String?] {
