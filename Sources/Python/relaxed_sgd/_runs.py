@@ -12,8 +12,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
+import numpy as np
+
 from . import _comparison, _options, _processes
-from ._arrays import Floats
+from ._arrays import Floats, Indices
 from ._computer import Snapshot
 from ._data.model import Model
 from ._job import Job
@@ -98,6 +100,21 @@ class Run:
                 " a data frame or arrays, and earlier versions did not save it"
             )
         return self._model
+
+    def histogram(self, of: str = "tau") -> tuple[Indices, Indices]:
+        """The values of "tau" or of the "overlap", and the number of updates with each.
+
+        Both arrays are empty if the run has not counted that quantity.
+        """
+        if of not in ("tau", "overlap"):
+            raise ValueError(f'of: found {of!r}, expected "tau" or "overlap"')
+        counted = self.record.get("staleness") or {}
+        if of == "overlap":
+            counted = counted.get("overlap") or {}
+        elif _comparison.counts([self.record]) != ["staleness"]:
+            counted = {}
+        pairs = np.array(counted.get("histogram") or (), np.int64).reshape(-1, 2)
+        return pairs[:, 0], pairs[:, 1]
 
     def predict(
         self, rows: Any, *, write: str = "labels", **options: Any
@@ -185,8 +202,12 @@ class Run:
     def _delays(self, counts: str) -> dict[str, Any]:
         tau = self.record.get("staleness") or {}
         tau = {} if tau.get("method") == "off" else tau
-        values = {key: tau.get(key) for key in ("mean", "p50", "p99", "max")}
-        return {_NAMES_OF_COUNTS.get(counts, "staleness"): values}
+        parts = {_NAMES_OF_COUNTS.get(counts, "staleness"): tau}
+        parts["overlap"] = tau.get("overlap") or {}
+        return {
+            name: {key: part.get(key) for key in ("mean", "p50", "p99", "max")}
+            for name, part in parts.items()
+        }
 
 
 def _contains(text: str, note: str) -> bool:

@@ -98,6 +98,10 @@ public struct StudyRow: Codable, Sendable {
     public let p99Tau: UInt64?
     /// The largest recorded staleness, in `tauUnit`.
     public let maxTau: UInt64?
+    /// The mean overlap, which also counts the writes that were in flight. Only workers without a lock have one.
+    public let meanOverlap: Double?
+    /// The 99th percentile of the overlap.
+    public let p99Overlap: UInt64?
     /// What tau counts, such as `updates`.
     public let tauUnit: String?
     /// The share of the writes to a shared model that another worker overwrote.
@@ -159,6 +163,8 @@ public struct StudyRow: Codable, Sendable {
         meanTau = config.meanTau?.value
         p99Tau = config.p99Tau
         maxTau = config.maxTau
+        meanOverlap = config.overlap?.mean
+        p99Overlap = config.overlap?.p99
         tauUnit = meanTau == nil ? nil : StalenessSummary.Counted.staleness.unit
         lostUpdateRate = SampleMean(config.runs.compactMap(\.staleness.lostUpdateRate))?.value
         updatesToTarget = config.updatesToTarget

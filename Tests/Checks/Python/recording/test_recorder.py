@@ -105,6 +105,17 @@ def test_a_log_is_drawn_with_other_runs(tmp_path):
     assert "own" in (tmp_path / "tau.svg").read_text()
 
 
+def test_tau_and_the_overlap_come_as_arrays_and_as_columns(tmp_path):
+    lines = ["0,10,50,60", "1,0,5,20", "1,20,25,30", "1,30,45,70"]
+    header = "worker,beforeReadUs,beforeWriteUs,afterWriteUs"
+    (tmp_path / "log.csv").write_text("\n".join([header, *lines, ""]))
+    runs = rs.staleness(log=tmp_path / "log.csv")
+    assert [part.tolist() for part in runs[0].histogram()] == [[0, 2], [3, 1]]
+    values, updates = runs[0].histogram("overlap")
+    assert values.max() == 3 and updates.sum() == 4
+    assert runs.to_pandas()["overlap.mean"][0] == values @ updates / 4
+
+
 def test_a_long_tail_is_drawn_on_logarithmic_axes(tmp_path):
     (tmp_path / "log.csv").write_text("tau,share\n0,0.6\n1,0.3\n900,0.1\n")
     ax = rs.staleness(log=tmp_path / "log.csv").plot()

@@ -107,7 +107,7 @@ def test_the_old_count_of_gossip_is_neither_listed_nor_drawn_as_tau(tmp_path):
     runs = rs.load(tmp_path / "copy.json")
     frame = runs.to_pandas()
     assert frame["missedAveragings.mean"][0] == mean
-    assert "staleness.mean" not in frame
+    assert "staleness.mean" not in frame and runs[0].histogram()[0].size == 0
     with pytest.raises(ValueError, match="no tau"):
         runs.plot("tau")
 
