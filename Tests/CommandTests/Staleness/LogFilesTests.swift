@@ -30,8 +30,8 @@ import Testing
         let slice = (1...100).map { "1,\(10 * $0),\(10 * $0 + 8),\(10 * $0 + 9)\n" }
         try workspace.write(
             "turns.csv", "worker,beforeReadUs,beforeWriteUs,afterWriteUs\n0,0,2000,2001\n" + slice.joined())
-        #expect(try workspace.relaxed("staleness --log turns.csv").output.contains(/taken\sturns/))
-        #expect(try !workspace.relaxed("staleness --log own").output.contains(/taken\sturns/))
+        #expect(try workspace.relaxed("staleness --log turns.csv").output.contains(/taken\s+turns/))
+        #expect(try !workspace.relaxed("staleness --log own").output.contains(/taken\s+turns/))
     }
 
     @Test func `the output has the overlap and the age`() throws {
