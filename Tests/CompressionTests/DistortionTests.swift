@@ -8,6 +8,11 @@ import Testing
         #expect(abs(try CodecConfiguration(parsing: codec).shrink(count: 1_000) / expected - 1) < 0.25)
     }
 
+    @Test(arguments: [1, 2, 3, 17], ["sparsify", "sparsify:probability=0.01", "sparsify+natural"])
+    func `a short vector hides nothing of a sparsifier's error`(count: Int, codec: String) throws {
+        #expect(try CodecConfiguration(parsing: codec).distortion(count: count).error > 50)
+    }
+
     @Test(arguments: ["sign", "top-k", "quantize:bits=4", "fp16:rounding=stochastic", "random-k:scale=none"])
     func `a contraction stays as it is`(codec: String) throws {
         #expect(try CodecConfiguration(parsing: codec).shrink(count: 1_000) == 1)

@@ -22,8 +22,8 @@ package final class ExchangeSection: OptionSection {
         """
         How workers exchange vectors, such as ring-allreduce, multi-server, parameter-server or all-gather. Default: \
         direct; the fastest on a modelled clock; ring-allreduce over MPI; multi-server with a codec and for \
-        global-replica; natural with low-rank on layers. Some algorithms also take \
-        hierarchical, for the groups of --network, or hierarchical:groups=G.
+        global-replica; natural or all-gather with low-rank on layers, and with a codec whose relative error exceeds 1. \
+        Some algorithms also take hierarchical, for the groups of --network, or hierarchical:groups=G.
         """, verbs, OptionTraits(rare: true, soughtAs: ["allreduce", "exchange"]), example: "multi-server")
 
     package let errorFeedback = flag(

@@ -1,5 +1,7 @@
 // Lists the methods whose results have changed between versions, so that `--resume` does not mix them.
 
+internal import Collectives
+internal import Compression
 internal import Measurement
 internal import Platform
 internal import Training
@@ -20,6 +22,11 @@ struct MethodRevision: Sendable {
             (run.options.stepSize.start == nil && run.survey == nil) || run.hasPilot
         },
         MethodRevision(name: "codecs", number: 2) { _, needs in needs.coding?.omitsZeros == false },
+        MethodRevision(name: "large errors of codecs", number: 2) { run, needs in
+            guard needs.coding != nil, let codec = run.options.exchange.codec else { return false }
+            if codec.dropsCoordinates && codec.sampleCodec?.isUnbiased == true { return true }
+            return run.options.exchange.collective == nil && codec.hasLargeError(count: run.problem.parameterCount)
+        },
         MethodRevision(name: "penalties on sparse rows", number: 2) { _, needs in needs.spreadsPenalty },
         MethodRevision(name: "lists of nonzeros", number: 2) { _, needs in needs.pricesFurtherLists },
         MethodRevision(name: "continued models", number: 2) { run, _ in run.startParameters != nil },

@@ -129,7 +129,7 @@ struct LawOfModelledTimeTests {
         // The size of other messages depends on the numbers.
         let isFixed = try CodecConfiguration(parsing: name).makeCodec(count: 168).hasFixedSize
         let options = "--codec \(name) --codec-time 10 --workers 5"
-        let run = try #require(try bench("\(options) -b 3360 -e 3360").rows.last)
+        let run = try #require(try bench("\(options) -b 3360 -e 3360 --algorithm multi-server").rows.last)
         let priced = try #require(
             try bench("\(options) -b 3360 --input heavy-tailed --algorithm multi-server").rows.last)
         let slack = isFixed ? 1e-9 : 0.2

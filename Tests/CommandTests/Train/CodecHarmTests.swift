@@ -29,6 +29,22 @@ struct CodecHarmTests {
         #expect(left[1] < 0.1 && left[0] < 1.1 * left[1], "\(left)")
     }
 
+    @Test(arguments: [("sparsify", "all-gather"), ("random-k", "natural"), ("quantize:bits=4", "multi-server")])
+    func `only a codec with a small error compresses the mean again`(codec: String, collective: String) throws {
+        try workspace.write("rows", sampleRows(200) + "+1 600:1\n")
+        let job = "train rows --workers 4 --steps 100 --step-size 0.1 \(Self.virtual) --codec \(codec)"
+        let runs = try workspace.runs(job + " --algorithm csgd,ec-sgd")
+        #expect(runs.map { $0.text("exchange.collective") } == [collective, collective])
+    }
+
+    @Test func `ec-sgd sends no signs of a gradient that is mostly zeros, even if lists are longer`() throws {
+        let job = try sparseJob(workers: 4, batchSize: 100, steps: 10) + "ec-sgd"
+        let (usual, signs) = (try workspace.runs(job)[0], try workspace.runs(job + " --codec sign")[0])
+        #expect(try usual.text("exchange.codec").hasPrefix("top-k") && lossLeft(usual) < lossLeft(signs))
+        #expect(
+            usual["exchange.bytesPerIteration"] ?? Double.infinity < 1.1 * (signs["exchange.bytesPerIteration"] ?? 0))
+    }
+
     private func sparseJob(workers: Int = 8, batchSize: Int = 4, steps: Int = 5) throws -> String {
         _ = try workspace.relaxed("data generate sparse --rows 500 --features 50000 --nonzeros 8 --out rows")
         return "train rows --workers \(workers) --batch-size \(batchSize) --steps \(steps) \(Self.virtual) "

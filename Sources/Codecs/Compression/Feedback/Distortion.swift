@@ -33,6 +33,12 @@ package struct Distortion: Sendable {
         if sample.error > 1.5 { sample.grow(toFloats: 32_768, mostVectors: 1_024) }
         var error = sample.error
         if whole.codec.isUnbiased {
+            // An unbiased second codec only adds to the error of its sparsifier.
+            if let first = ((short ?? whole).codec as? CompositionCodec)?.first, first.statesExactError {
+                var ofFirst = Sample(LossyCopy(first))
+                ofFirst.grow(toFloats: 4_096, mostVectors: 64)
+                error = max(error, ofFirst.error)
+            }
             // With a setting such as `k`, the error grows with the length as its bound does.
             if let bound = whole.codec.relativeErrorBound, let shortBound = short?.codec.relativeErrorBound,
                 shortBound > 0
@@ -76,14 +82,19 @@ package struct Distortion: Sendable {
         /// Encodes vectors until the sample has about this many floats, or `mostVectors` vectors, but at least one.
         mutating func grow(toFloats floats: Int, mostVectors: Int) {
             let count = copy.codec.count
+            let statesError = copy.codec.statesExactError
             let targetVectors = max(1, min(mostVectors, floats / max(1, count)))
             while vectors < targetVectors {
                 let vector = (0..<count).map { _ in Float(stream.nextNormal()) }
-                let lost = copy.loss(of: vector, seed: 0, step: vectors)
-                for i in 0..<count {
-                    squares += Double(vector[i] * vector[i])
-                    lostSquares += Double(lost[i] * lost[i])
-                    lostAlongVector += Double(lost[i] * vector[i])
+                for value in vector { squares += Double(value * value) }
+                if statesError, let error = copy.codec.errorBound(for: vector.span) {
+                    lostSquares += error
+                } else {
+                    let lost = copy.loss(of: vector, seed: 0, step: vectors)
+                    for i in 0..<count {
+                        lostSquares += Double(lost[i] * lost[i])
+                        lostAlongVector += Double(lost[i] * vector[i])
+                    }
                 }
                 vectors += 1
             }
@@ -94,6 +105,12 @@ package struct Distortion: Sendable {
     final class Cache: Sendable {
         fileprivate let byCount = Locked<[Int: Distortion]>([:])
     }
+}
+
+extension Codec {
+    /// Whether the codec is unbiased, and `errorBound` is its expected error. A sample of such a codec's messages would
+    /// mislead, because short vectors may keep no element at all.
+    fileprivate var statesExactError: Bool { isUnbiased && (self is SparsifyCodec || self is RandomKCodec) }
 }
 
 extension CodecConfiguration {

@@ -6,6 +6,8 @@ package import Platform
 package struct LossyCopy {
     let codec: any Codec
 
+    init(_ codec: any Codec) { self.codec = codec }
+
     package init(_ configuration: CodecConfiguration, count: Int) throws(InputError) {
         codec = try configuration.makeCodec(count: count)
     }

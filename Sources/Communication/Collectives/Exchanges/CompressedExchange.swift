@@ -41,8 +41,8 @@ package struct CompressedExchange: Sendable {
     /// The value of `--collective`; nil if the route is the codec's default for every model.
     package var collectiveOption: String? {
         // The default for a layered codec depends on the model's tensors: see `usualRoute`.
-        let isDefault = route == .coded(.multiServer) && !(codec.sampleCodec is any LayeredCodec)
-        return isDefault ? nil : route.name
+        let isUsual = route == .coded(.multiServer) && !(codec.sampleCodec is any LayeredCodec)
+        return isUsual && !codec.hasLargeError(count: CodecConfiguration.typicalCount) ? nil : route.name
     }
 
     /// The options of `relaxed train`, each with its value.
@@ -88,9 +88,25 @@ extension CodecConfiguration {
     package func needsFeedback(count: Int) throws(InputError) -> Bool { try !makeCodec(count: count).isUnbiased }
 
     /// The codec for a model with tensors of these shapes, and the route that training takes by default.
+    ///
+    /// Two kinds of codec encode whole vectors, and only once. Chunks would cut across the tensors of a layered codec.
+    /// And a codec with a large error would drown the mean, if it compressed that again.
     package func usualRoute(shapes: [[Int]]) throws(InputError) -> (route: ExchangeRoute, codec: CodecConfiguration) {
         let perLayer = shapes.isEmpty ? nil : try layered(shapes)
-        let codec = try perLayer?.makeCodec(count: shapes.reduce(0) { floats, shape in floats + shape.reduce(1, *) })
-        return (.usual(forLayered: codec) ?? .coded(.multiServer), perLayer ?? self)
+        let count = shapes.isEmpty ? Self.typicalCount : shapes.reduce(0) { $0 + $1.reduce(1, *) }
+        guard perLayer != nil || hasLargeError(count: count) else { return (.coded(.multiServer), self) }
+        let codec = perLayer ?? self
+        return (try codec.makeCodec(count: count) is any SummedCodec ? .coded(.natural) : .allGather, codec)
     }
+
+    /// Whether the relative squared error on vectors of `count` floats exceeds 1.
+    package func hasLargeError(count: Int) -> Bool {
+        // The error on longer vectors is extrapolated from a bound, which can overstate it many times.
+        guard let distortion = try? distortionIfLarge(count: min(count, 1 << 20)) else { return false }
+        // An error of exactly 1 must not depend on rounding.
+        return distortion.error > 1.001
+    }
+
+    /// The length of a vector, if the model is not known.
+    fileprivate static let typicalCount = 1 << 16
 }

@@ -1,6 +1,5 @@
 // Names the ways to average compressed vectors, for training, the advice and the benchmarks.
 
-package import Compression
 package import SwitchModel
 
 /// A value of `--collective` in a run with a codec.
@@ -27,12 +26,6 @@ package enum ExchangeRoute: Hashable, Sendable {
         } else {
             return nil
         }
-    }
-
-    /// The default route for a codec that compresses a model tensor by tensor; nil if `codec` is nil. It encodes whole
-    /// vectors, because chunks would cut across the tensors.
-    package static func usual(forLayered codec: (any Codec)?) -> ExchangeRoute? {
-        codec.map { $0 is any SummedCodec ? .coded(.natural) : .allGather }
     }
 
     package var name: String {

@@ -95,9 +95,9 @@ extension RunPlan {
 
     /// Creates a mean that compresses vectors with `codec`, and uses the collective that the options name.
     ///
-    /// The default collective is the first of `collectives`. For a codec that uses tensor shapes, the default is
-    /// `natural` if its messages can be summed, and an all-gather otherwise. If the options name an unsupported
-    /// collective, `insteadOfOthers` is appended to the error. With `natural`, all plain AllReduces are supported, too.
+    /// The default collective is the first of `collectives`. If these include `natural`, a given codec takes its
+    /// `usualRoute`, and all plain AllReduces are supported, too. If the options name an unsupported collective,
+    /// `insteadOfOthers` is appended to the error.
     func compressedMean(
         _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
         insteadOfOthers: String = "", hasFeedback: Bool
@@ -115,7 +115,7 @@ extension RunPlan {
                 let plain = AllReduceAlgorithm.allCases.filter { $0 != .direct || !options.clock.kind.isModel }
                 routes += plain.map(ExchangeRoute.summed)
             }
-            fallback = .usual(forLayered: try layered(codec)?.makeCodec(count: problem.parameterCount)) ?? fallback
+            if options.exchange.codec != nil { fallback = try codec.usualRoute(shapes: problem.parameterShapes).route }
         }
         let name = try collectiveName(among: routes.map(\.name), or: insteadOfOthers)
         return try CompressedMean(

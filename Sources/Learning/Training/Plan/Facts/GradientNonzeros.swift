@@ -1,12 +1,16 @@
 // Counts the nonzeros of sparse gradients, and chooses default codecs for them. The coordinator's thread uses this
 // code.
 
+internal import Collectives
 internal import Compression
 internal import Measurement
 internal import Platform
 
 /// The number of nonzeros in the gradients of a run on sparse rows. Without a codec, only these are sent.
 struct GradientNonzeros {
+    /// `sign` suits a gradient only if at least this share of its elements are nonzero.
+    private static let leastDensityForSigns = 0.125
+
     private let workers: Int
     private let parameters: Int
     /// The nonzeros of one worker's gradient, and of the sums over half of the workers and over all.
@@ -56,21 +60,25 @@ struct GradientNonzeros {
     /// second half, they hold the rows of all.
     var bytesOfRing: Double { Double(workers * (workers - 1)) * Double(listBytes(ofHalf) + listBytes(ofAll)) }
 
-    /// A codec that sends fewer bytes than lists do; nil if `usual` is one, or if the gradients are too dense for
-    /// lists.
+    /// A codec that sends fewer bytes than lists do; nil if `usual` is a suitable one, or if the gradients are too
+    /// dense for lists.
     ///
     /// The measure is a chunk's way to its server and back, because no AllReduce sends less.
     func codec(insteadOf usual: CodecConfiguration, hasFeedback: Bool) throws(InputError) -> CodecConfiguration? {
         let bytesOfLists = listBytes(ofOne) + listBytes(ofAll)
         guard listBytes(ofAll) < listBytes(parameters) else { return nil }
         let bytesOfUsual = try 2 * usual.makeCodec(count: chunkLength).maximumEncodedBytes
-        guard bytesOfUsual > bytesOfLists else { return nil }
+        // Signs spread the few nonzeros of a gradient over all parameters, so feedback would hold nearly all of it back.
+        let isTooSparse = Double(ofOne) < Self.leastDensityForSigns * Double(parameters)
+        let losesGradient = isTooSparse && usual.sampleCodec is SignCodec
+        guard bytesOfUsual > bytesOfLists || losesGradient else { return nil }
         // With fewer elements in a message, the headers would outweigh what a codec saves.
         guard inChunk(ofOne) + inChunk(ofAll) >= 24 else { return try CodecConfiguration(parsing: "nonzeros") }
         guard hasFeedback else { return try CodecConfiguration(parsing: "nonzeros+\(usual)") }
         // Error feedback adds a residual that would make the lists dense, so top-k fixes their length at the mean of
-        // both ways. With 3 bytes for an element instead of 6, that halves the bytes.
-        let fraction = Double(ofOne + ofAll) / 2 / Double(parameters)
+        // both ways. With 3 bytes for an element instead of 6, that halves the bytes. It never exceeds `usual`.
+        let keptInBytesOfUsual = workers * max(24, bytesOfUsual / 3)
+        let fraction = Double(min(ofOne + ofAll, keptInBytesOfUsual)) / 2 / Double(parameters)
         return try CodecConfiguration(parsing: "top-k:fraction=\(Self.twoDigits(of: fraction))+quantize:bits=8")
     }
 
