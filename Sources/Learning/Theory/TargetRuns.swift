@@ -104,13 +104,21 @@ package struct TargetRuns {
         self.targetLoss = targetLoss ?? bestLoss + 0.01 * (initialLoss - bestLoss)
     }
 
-    /// Searches step sizes a factor of 4 apart, because advice needs only the order of magnitude. A trial is usable
-    /// only if it beats all earlier ones.
-    private static func search(from size: Double, _ trial: (Double) throws -> StepSizeSearch.Outcome) throws {
-        try StepSizeSearch(rungs: -4...4, below: 1, above: 1).run { rung in
-            // size * 4^rung
-            let outcome = try trial(Double(sign: .plus, exponent: 2 * rung, significand: size))
-            return (outcome, outcome == .usable)
+    /// A trial is usable only if it beats all earlier ones. After one that is too small, smaller ones would be slower.
+    private enum TrialOutcome { case usable, tooLarge, tooSmall }
+
+    /// Walks up from `size` while trials are usable, or else down. The step sizes are a factor of 4 apart, because
+    /// advice needs only the order of magnitude.
+    private static func search(from size: Double, _ trial: (Double) throws -> TrialOutcome) throws {
+        let factors = [4.0, 16, 64, 256]
+        let first = try trial(size)
+        if first == .tooSmall { return }
+        var hasBest = first == .usable
+        if hasBest, try !factors.prefix(while: { try trial(size * $0) == .usable }).isEmpty { return }
+        for factor in factors {
+            let outcome = try trial(size / factor)
+            if outcome == .tooSmall || (outcome == .tooLarge && hasBest) { return }
+            hasBest = hasBest || outcome == .usable
         }
     }
 

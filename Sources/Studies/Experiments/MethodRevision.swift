@@ -21,6 +21,7 @@ struct MethodRevision: Sendable {
         MethodRevision(name: "default step sizes", number: 2) { run, _ in
             (run.options.stepSize.start == nil && run.survey == nil) || run.hasPilot
         },
+        MethodRevision(name: "the search for step sizes", number: 2) { run, _ in run.hasPilot || run.tunesStepSize },
         MethodRevision(name: "codecs", number: 2) { _, needs in needs.coding?.omitsZeros == false },
         MethodRevision(name: "large errors of codecs", number: 2) { run, needs in
             guard needs.coding != nil, let codec = run.options.exchange.codec else { return false }

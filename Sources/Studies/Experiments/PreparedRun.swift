@@ -58,6 +58,8 @@ public struct PreparedRun: Sendable {
     package var origin = Origin()
     /// Whether a host program supplies an algorithm, a codec, an optimizer or a schedule.
     package let hasHostedParts: Bool
+    /// Whether this run uses one of them.
+    let usesHostedParts: Bool
     package var callsHost: Bool { hasHostedParts || problem is HostedProblem }
     /// Identifies a run to the other MPI processes. `number` is its index among the variant's runs with N workers.
     package typealias Place = (variant: Int, workers: Int, number: Int)
@@ -80,6 +82,8 @@ public struct PreparedRun: Sendable {
     package private(set) var awaitsPilot = false
     let pilotsMomentum: Bool
     let pilotsDenseShare: Bool
+    /// See `RunRequest.isDefaultTraining`.
+    let isDefaultTraining: Bool
     private var pilot: PilotResult?
     /// The initial step size to use if no pilot chooses one. Nil means `auto`.
     private let safeStepSize: Double?
@@ -172,6 +176,8 @@ public struct PreparedRun: Sendable {
         placement = team
         isTuned = request.tunesStepSize || request.findsBestStep
         hasHostedParts = request.hasHostedParts
+        usesHostedParts = request.usesHostedParts
+        isDefaultTraining = request.isDefaultTraining
         safeStepSize = options.stepSize.start
         pilotsMomentum = request.pilotsMomentum
         pilotsDenseShare = request.pilotsDenseShare
@@ -197,15 +203,14 @@ public struct PreparedRun: Sendable {
         let constant = StepSize(nil)
         let decaying = canFollowCosine ? StepSize(nil, annealing: .cosine()) : givenSchedule
         let hasOneSchedule = request.keepsSchedule || decaying == constant
-        var tuner = StepSizeTuner(
-            schedules: hasOneSchedule ? [givenSchedule] : [constant, decaying],
-            near: needs.stepSize, seeds: request.seeds.sorted(), budget: request.tuningTrials)
-        guard request.tunesByHeldOutRows else { return tuner }
-        do { tuner.heldOut = try heldOutProblem(for: request) } catch {
+        var heldOut: (any MinibatchProblem)?
+        do { heldOut = request.tunesByHeldOutRows ? try heldOutProblem(for: request) : nil } catch {
             // By default, a run that cannot spare rows is judged by its training loss.
             if request.givenTuningByHeldOutRows == true { throw error }
         }
-        return tuner
+        return StepSizeTuner(
+            schedules: hasOneSchedule ? [givenSchedule] : [decaying, constant], near: needs.stepSize, heldOut: heldOut,
+            seeds: request.seeds.sorted(), trialCount: request.tuningTrials)
     }
 
     /// Whether the run could have a cosine schedule. Some algorithms switch from shared memory to messages to follow a
@@ -314,25 +319,48 @@ public struct PreparedRun: Sendable {
     /// The rows that the run is expected to train on. A stop rule usually ends it within 8 epochs.
     package var usualRows: Double {
         let rows = needs.plannedRows / Double(options.derived.epochParts ?? 1)
-        let hasStopRule = options.hasTarget || options.patience != nil || options.maxSeconds != nil
-        return hasStopRule ? min(rows, 8 * Double(problem.rowCount)) : rows
+        return options.hasStopRule ? min(rows, 8 * Double(problem.rowCount)) : rows
     }
 
     /// Whether a pilot has changed the step size since the run was checked.
     var hasPilotedStepSize: Bool { pilot != nil && options.stepSize.start != safeStepSize }
 
-    /// If `result` shows that the pilot's step size was too large, returns the same run with a safer one.
-    /// There is no retry with MPI, because other processes may have freed their rows.
-    private func fallback(after result: TrainingResult, team: WorkerTeam) throws -> PreparedRun? {
-        // `auto` is safe for plain SGD, so there a failure with it has another cause.
-        let differsFromAuto = pilot?.stepSize != nil || pilot?.momentum != nil
-        let mayBeTooLarge = differsFromAuto || (pilot?.saferStepSize != nil && options.optimizerWithState != nil)
-        let isRetry = pilot?.wasDiscarded != nil
-        guard mayBeTooLarge, !isRetry, options.clock.processes == nil else { return nil }
-        guard try hasBlownUp(result, team: team) else { return nil }
-        var run = starting(at: firstStepSize(piloted: pilot?.saferStepSize))
-        run.pilot?.wasDiscarded = true
-        return run
+    /// The same run with smaller and smaller step sizes than the pilot's, for the case that it fails. There is no retry
+    /// with MPI, because other processes may have freed their rows.
+    private var retries: [PreparedRun] {
+        guard pilot != nil, options.clock.processes == nil else { return [] }
+        let chosen = options.stepSize.start ?? needs.stepSize
+        let sizes = [chosen / 4, chosen / 16, chosen / 256, firstStepSize(piloted: nil) ?? needs.stepSize]
+        return Set(sizes.map(StepSize.rounded)).filter { $0 < chosen }.sorted(by: >).map { size in
+            var run = starting(at: size)
+            run.pilot?.wasDiscarded = true
+            return run
+        }
+    }
+
+    /// The training loss of a run that has failed; infinite if it has blown up, and nil if it has not failed.
+    ///
+    /// A run has also failed if it gains less than half as much as the pilot's best trial. For example, a step size that
+    /// suits a short trial can switch off the units of a neural network later on.
+    private func lossOfFailure(_ result: TrainingResult, team: WorkerTeam) throws -> Double? {
+        if try hasBlownUp(result, team: team) { return .infinity }
+        let isLikeTrials = pilotStepFactor == nil && options.faults.isNone && !callsHost
+        let record = result.record
+        guard isLikeTrials, record.status == .completed, let constant = record.constantLoss,
+            let promised = pilot?.trials.compactMap(\.heldOutLoss).min(), promised < 0.8 * constant
+        else { return nil }
+        let halfway = (constant + promised) / 2
+        guard record.points[record.keptPoint].loss > halfway else { return nil }
+        let loss = try self.loss(of: result.parameters, team: team)
+        return loss > halfway ? loss : nil
+    }
+
+    /// The loss of the parameters `x` on the training rows or on the test rows. Default: of the initial parameters.
+    func loss(of x: [Float]? = nil, on rows: EvaluationFigures = .training, team: WorkerTeam) throws -> Double {
+        let x = x ?? options.startParameters ?? problem.initialParameters(seed: options.seed)
+        var gradient: [Double] = []
+        let figures = try problem.makeEvaluator(team: team).evaluate(x.span, rows, gradient: &gradient)
+        return (rows == .training ? figures.train : figures.test)?.loss ?? .nan
     }
 
     /// Whether the run diverged, or ended with both a higher test loss and a higher training loss than at its start.
@@ -343,15 +371,9 @@ public struct PreparedRun: Sendable {
         guard record.status == .completed, record.points[record.keptPoint].loss > record.points[0].loss else {
             return false
         }
-        let evaluator = try problem.makeEvaluator(team: team)
-        func trainingLoss(_ x: [Float]) throws -> Double {
-            var gradient: [Double] = []
-            return try evaluator.evaluate(x.span, .training, gradient: &gradient).train?.loss ?? .nan
-        }
-        let start = options.startParameters ?? problem.initialParameters(seed: options.seed)
         // A saved model may be at the optimum already, and then the noise of the steps raises its loss a little.
         let toleratedRise: Double = pilotStepFactor == nil ? 1 : 1.1
-        return try trainingLoss(result.parameters) > trainingLoss(start) * toleratedRise
+        return try loss(of: result.parameters, team: team) > loss(team: team) * toleratedRise
     }
 
     /// Whether the results are independent of the machine's load: the clock is virtual, and no real time is measured.
@@ -372,6 +394,29 @@ public struct PreparedRun: Sendable {
         team: WorkerTeam, stop: StopRequest, probesLoad: Bool = false, checkpoint: ((RunRecord) -> Void)? = nil,
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> TrainingResult {
+        var result = try makeOnce(team: team, stop: stop, probesLoad: probesLoad, checkpoint, progress)
+        guard !retries.isEmpty, var lossToBeat = try lossOfFailure(result, team: team) else { return result }
+        // The trials have misled, so whole runs decide. They go on while a smaller step size is better.
+        for retry in retries where !stop.isRequested {
+            let other = try retry.makeOnce(team: team, stop: stop, probesLoad: probesLoad, checkpoint, progress)
+            let failure = try lossOfFailure(other, team: team)
+            // A host program has seen the last run, and so must get that one.
+            if failure == nil && (callsHost || other.record.status != .completed) { return other }
+            let loss = try failure ?? self.loss(of: other.parameters, team: team)
+            if loss < lossToBeat || lossToBeat.isInfinite {
+                result = other
+                lossToBeat = loss
+            } else if try lossOfFailure(result, team: team) == nil {
+                break
+            }
+        }
+        return result
+    }
+
+    private func makeOnce(
+        team: WorkerTeam, stop: StopRequest, probesLoad: Bool, _ checkpoint: ((RunRecord) -> Void)?,
+        _ progress: (TrainingProgress) -> Void
+    ) throws -> TrainingResult {
         var options = options
         let takesPilotStepUnscaled = pilot != nil && (pilotStepFactor ?? 1) == 1
         options.attached.hasPilotedStep = options.replay?.hasPilotedStep ?? takesPilotStepUnscaled
@@ -387,10 +432,6 @@ public struct PreparedRun: Sendable {
             let training = try Stage.preparing.time { try self.training(options, team: team, stop: stop) }
             if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
             result = try training.run(progress: progress)
-        }
-        if let retry = try fallback(after: result, team: team) {
-            return try retry.make(
-                team: team, stop: stop, probesLoad: probesLoad, checkpoint: checkpoint, progress: progress)
         }
         // A single look at the cores may catch a short disturbance.
         result.record.loadOfOthers = loadBefore.map { min($0, loadOfOthers(on: team) ?? $0) }

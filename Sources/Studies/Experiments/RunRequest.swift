@@ -23,8 +23,8 @@ public struct RunRequest {
     /// The search tries a constant schedule and a cosine schedule. If `options` sets a schedule other than the default,
     /// the search keeps that schedule.
     public var tunesStepSize = false
-    /// The number of trials for tuning the step size, all with the lowest seed. Default: about 28, spread over all
-    /// seeds.
+    /// The number of trials for tuning the step size, all with the lowest seed. Default: as many as the search needs,
+    /// and four more for each further seed.
     public var tuningTrials: Int?
     /// Whether tuning holds out a quarter of the training rows and compares their loss. Otherwise it compares the
     /// training loss. Default: true for the library's problems, unless the run has a target.
@@ -72,6 +72,10 @@ public struct RunRequest {
     package var isOfStudy = false
     /// Whether a host program supplies an algorithm, a codec, an optimizer or a schedule.
     package var hasHostedParts = false
+    /// Whether `options` use one of them.
+    package var usesHostedParts = false
+    /// Whether the user has named no algorithm. The pilot then gets a smaller budget.
+    package var isDefaultTraining = false
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false
     /// Whether the pilot may change the factor on the steps of the dense layers, for a neural network on sparse rows.

@@ -166,7 +166,7 @@ final class RunScheduler {
         while !call.stop.isRequested {
             var jobs: [Job] = []
             for (position, seeds) in series.enumerated() {
-                if runs[seeds.lowerBound].options.hasHostedSteps && tuners[position].hasNoEffect {
+                if runs[seeds.lowerBound].options.hasHostedSteps && tuners[position].search.hasNoEffect {
                     throw InputError(
                         at: Setting("tune"),
                         found: "the same result at every step size for \(runs[seeds.lowerBound].label)",
@@ -175,7 +175,7 @@ final class RunScheduler {
                     )
                 }
                 let ordered = bySeed(seeds)
-                for task in tuners[position].next() {
+                for task in tuners[position].next {
                     let index = ordered[task.seed]
                     let job = Job(index: index, stepSize: tuners[position].stepSize(of: task.candidate)) { result, _ in
                         tuners[position].add(result.record, of: task, isTarget: self.runs[index].options.isTarget)

@@ -369,6 +369,8 @@ package struct VariantData {
         run.namesSchedule = request.stepSizeChoice != nil
         run.pilotsStepSize = hasPilot(for: options)
         run.hasHostedParts = !request.parts.isEmpty
+        run.usesHostedParts = request.parts.areUsed(by: options)
+        run.isDefaultTraining = request.algorithms.named == nil && !run.usesHostedParts
         run.pilotsMomentum = run.pilotsStepSize && pilotsMomentum
         run.pilotsDenseShare = run.pilotsStepSize && defaultDenseShare != nil && options.stepRule.denseShare != nil
         run.survey = request.usesTheoreticalStepSize ? survey : nil

@@ -96,7 +96,7 @@ import Testing
         let line = "train rows --objective squared --standardise none --workers 1 --epochs 1"
         let output = try workspace.relaxed(line + " --json run").output
         let run = try StoredRun.all(in: workspace.text("run"))[0]
-        #expect(output.contains("choice failed") && run["pilot.wasDiscarded"] == true)
+        #expect(output.contains(/choice\s+failed/) && run["pilot.wasDiscarded"] == true)
         #expect(try gain(run) == gain(workspace.runs(line + " --step-size auto*0.3^epoch")[0]))
     }
 
@@ -127,8 +127,8 @@ import Testing
             "train rows --standardise none --batch-size 512 --no-intercept --workers 1 --optimizer adam")[0]
         let trials: [[String: Any]] = run["pilot.trials"] ?? []
         let losses = trials.compactMap { $0["heldOutLoss"] as? Double }
-        #expect(losses[1] > 0.99 * losses[0] && gain(run) > 0.8, "\(losses)")
-        // The sample has all rows, and the last trial has gained a little.
-        #expect(run["pilot.stepSize", as: Double.self] == trials[trials.count - 2]["stepSize"] as? Double)
+        #expect(losses[0] > 0.99 * (run["constantLoss"] ?? .infinity) && gain(run) > 0.8, "\(losses)")
+        // Ever larger steps would lower the loss to 0, and saturate the model.
+        #expect(losses.allSatisfy { $0 > 1e-10 }, "\(losses)")
     }
 }

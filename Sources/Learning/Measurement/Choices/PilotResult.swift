@@ -8,11 +8,12 @@ internal import Platform
 package struct PilotResult: Codable, Sendable, Equatable {
     package struct Trial: Codable, Sendable, Equatable {
         package let stepSize: Double
-        /// A built-in model has `heldOutLoss`, and a user's own model has `trainLoss`. Both are nil if the trial has
-        /// diverged.
+        /// A trial has `trainLoss` if no rows could be held out. Both are nil if the trial has diverged.
         package let heldOutLoss, trainLoss: Double?
-        /// The trial's value of `PilotResult.denseShare`; nil unless the pilot chooses that share.
-        package var denseShare: Double?
+        /// The updates after which the trial reached the run's target; nil if it did not.
+        package var updatesToTarget: Double?
+        /// The trial's values of `PilotResult.momentum` and `PilotResult.denseShare`.
+        package var momentum, denseShare: Double?
 
         package init(stepSize: Double, heldOutLoss: Double? = nil, trainLoss: Double? = nil) {
             self.stepSize = stepSize
@@ -23,21 +24,20 @@ package struct PilotResult: Codable, Sendable, Equatable {
 
     fileprivate static let key = "pilot"
 
-    /// The trials in the order in which they ran, starting with the step size `auto`. Empty if the run was too
-    /// short, or had too few rows.
+    /// The trials in the order in which they ran, starting with the step size `auto`. Empty if no trial could run.
     package var trials: [Trial] = []
     /// The number of rows in the sample, including the held-out ones.
     package var rows = 0
     /// The first step size of the schedule; nil if the run keeps `auto`.
     package var stepSize: Double?
-    /// The Nesterov momentum of `trials`, if the pilot has added it; otherwise nil.
+    /// The Nesterov momentum, if the pilot has added it; otherwise nil.
     package var momentum: Double?
     /// For a neural network on sparse rows: the step size of its dense part, divided by that of its first layer's
     /// weights. Nil unless the pilot has chosen it.
     package var denseShare: Double?
     /// The duration of the pilot. No other time in the record includes it.
     package var seconds = 0.0
-    /// True if the run failed with the pilot's choice, and was repeated with `saferStepSize`; otherwise nil.
+    /// True if the run failed with the pilot's choice, and was repeated with a smaller step size; otherwise nil.
     package var wasDiscarded: Bool?
     /// True if the sample was too small for the rare features, which may have kept the step size small; otherwise nil.
     package var wasLimited: Bool?
@@ -49,14 +49,6 @@ package struct PilotResult: Codable, Sendable, Equatable {
         guard let stepSize else { return 1 }
         let auto = trials.first?.stepSize ?? stepSize
         return stepSize / auto
-    }
-
-    /// The step size for a second run, if the first one fails. It is nil, which stands for `auto`, if the pilot has
-    /// exceeded `auto` or has added momentum to it. Otherwise it is a quarter of the failed step size.
-    package var saferStepSize: Double? {
-        let isBeyondAuto = factor > 1 || (factor == 1 && momentum != nil)
-        guard !isBeyondAuto, let failedStepSize = stepSize ?? trials.first?.stepSize else { return nil }
-        return failedStepSize / 4
     }
 
     package var note: Note? {
@@ -75,12 +67,14 @@ package struct PilotResult: Codable, Sendable, Equatable {
         }
         let times = FigureText.Part.number(share, digits: 2)
         if trials.isEmpty {
-            var text: FigureText = "the run is too short for a pilot, so the step size is "
+            var text: FigureText = "no trial of the pilot could run, so the step size is "
             if share != 1 { text += "\(times) times " }
             text += "auto"
             return AlgorithmFigure(Self.key, self, text: text, isRemark: true).summarised(under: .stepSize, as: nil)
         }
-        let size = factor < 1 ? "auto / \(Int((1 / factor).rounded()))" : "\(Int(factor.rounded())) x auto"
+        let ratio = max(factor, 1 / factor)
+        let multiple = ratio < 1.5 ? "1.4" : "\(Int(ratio.rounded()))"
+        let size = factor < 1 ? "auto / \(multiple)" : "\(multiple) x auto"
         var text: FigureText =
             stepSize == nil ? "a pilot kept the step size auto" : "a pilot chose the step size \(size)"
         if momentum != nil { text += " and added momentum" }

@@ -51,7 +51,8 @@ package struct RunNeeds: Sendable {
     package let isPlainSGDWithDelays: Bool
     package let orderBytesPerUpdate: Int
     package let plannedRows: Double
-    package let nominalSecondsPerRow: Double
+
+    package let work: MinibatchWork
 
     /// Throws the same errors as `TrainingRun.init`, without touching any memory. `evaluators` is the number of threads
     /// that evaluate.
@@ -66,7 +67,7 @@ package struct RunNeeds: Sendable {
         isPlainSGDWithDelays = parts.isPlainSGDWithDelays
         orderBytesPerUpdate = parts.orderBytesPerUpdate
         plannedRows = parts.plannedRows
-        nominalSecondsPerRow = parts.nominalSecondsPerRow
+        work = MinibatchWork(of: parts)
         hasTwin = parts.hasTwin
         comparesGradients = parts.comparesGradients
         switch parts.workers {
@@ -86,7 +87,7 @@ package struct RunNeeds: Sendable {
             gradientsTaken = rankPlan.algorithm.gradientsTaken
             isFederated = rankPlan.federation != nil
             stopsAtHorizon = StepHorizon.isNeeded(by: rankPlan.algorithm.stopLatency)
-            hasDenseSteps = problem.hasSparseGradients && parts.passesPerStep > 0
+            hasDenseSteps = problem.hasSparseGradients && work.passes > 0
             spreadsPenalty = rankPlan.sparseRows?.hasSparseGradients == false
             let hasFurtherLists = rankPlan.exchange.sendsLists || parts.run.penaltyAfterSum > 0
             pricesFurtherLists = parts.run.hasPorts && parts.run.omitsZeros && hasFurtherLists

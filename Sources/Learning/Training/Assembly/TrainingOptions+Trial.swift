@@ -127,7 +127,6 @@ extension TrainingOptions {
         pilot.stepSize = stepSize
         if partition?.groupColumn == nil { pilot.partition = partition }
         guard sendsMessages else {
-            pilot.maxSeconds = clock.kind.isModel ? nil : maxSeconds
             pilot.exchange.collective = nil
             return pilot
         }

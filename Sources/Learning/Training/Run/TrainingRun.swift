@@ -147,27 +147,6 @@ public final class TrainingRun {
         }
     }
 
-    /// Trains, and returns only the final test loss, and the initial one if it is known. Nil if the run diverges.
-    ///
-    /// In shared memory, it evaluates only once and never copies the model.
-    package func runAsTrial() throws -> (start: Double?, end: Double)? {
-        guard case .inPlace = plan.workers else {
-            let record = try run().record
-            return record.status == .diverged ? nil : record.points.last.map { (record.points[0].loss, $0.loss) }
-        }
-        // The empty metrics skip the initial evaluation.
-        var state = try TrainingState(options: plan.run.options, hasHeldOutRows: true) { _, _ in
-            ModelFigures(penalty: 0)
-        }
-        for segment in 0..<runner.segmentCount(perEpoch: 1, epochs: plan.run.options.epochs) {
-            let end = try runner.train(segment: segment, of: 1, &state) { _ in }
-            if end == .notFinite { return nil }
-            if end == .over { break }
-        }
-        guard let loss = try evaluated(.heldOut, ofKept: false).test?.loss, loss.isFinite else { return nil }
-        return (nil, loss)
-    }
-
     private func evaluated(_ wanted: EvaluationFigures, ofKept: Bool) throws(InputError) -> ModelFigures {
         try Stage.evaluating.time { () throws(InputError) in try runner.figures(wanted, ofKept: ofKept) }
     }

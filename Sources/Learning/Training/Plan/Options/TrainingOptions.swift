@@ -128,6 +128,7 @@ public struct TrainingOptions: Sendable {
     package var hasHostedSteps: Bool { algorithm.hosted != nil || stepRule.optimizer.facts.ownStepSize != nil }
 
     package var hasTarget: Bool { targetLoss != nil || targetAccuracy != nil }
+    package var hasStopRule: Bool { hasTarget || patience != nil || maxSeconds != nil }
 
     /// Whether a setting needs particular evaluations. The run then does not limit its evaluations.
     package var asksForEvaluations: Bool {

@@ -148,7 +148,10 @@ package final class SparseNetworkProblem: MinibatchProblem {
     }
 }
 
-extension SparseNetworkProblem: CompactlySampledProblem {
+extension SparseNetworkProblem: SampledProblem {
+    /// A neural network needs more rows than a linear model to show what its rare features gain.
+    package var usualSampleRows: ClosedRange<Double> { 20_000...50_000 }
+
     package func sample(share: Double) throws(InputError) -> SparseNetworkProblem? {
         guard let (rows, held) = try train.sample(share: share) else { return nil }
         return try SparseNetworkProblem(network, train: rows, test: held)

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
-/// The pilot's rules for sparse rows and ratings, and held-out tuning of constant step sizes.
-@Suite struct PilotRulesTests {
+/// The pilot's samples of sparse rows and ratings, and held-out tuning of constant step sizes.
+@Suite struct PilotSampleTests {
     private let workspace = try! Workspace()
 
     /// A fixed number from 0 to 1 for each pair of numbers.
