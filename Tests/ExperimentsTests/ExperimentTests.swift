@@ -31,6 +31,19 @@ import Training
         return RunRequest(problem: problem, workers: 3, options: options, seeds: seeds)
     }
 
+    @Test func `default options get the pilot and its schedule, and a given step size does not`() throws {
+        var usual = try request("dsgd", seeds: [1])
+        let clock = usual.options.clock
+        usual.options = TrainingOptions(usual.options.algorithm, for: problem, workers: 3)
+        usual.options.clock = clock
+        var given = usual
+        given.options.stepSize = StepSize(0.5)
+        let experiment = try Experiment([usual, given])
+        try experiment.run()
+        let records = experiment.records.compactMap(\.self)
+        #expect(records.map { $0.pilot != nil } == [true, false] && records[0].settings.stepSize.hasSuffix("*linear"))
+    }
+
     @Test func `a prepared run knows its length, ranks and identity`() throws {
         var local = try request("local-sgd:period=4", seeds: [1, 2])
         local.options.rounds = 7

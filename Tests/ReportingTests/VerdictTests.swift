@@ -33,6 +33,25 @@ import Testing
         return try #require(RunVerdict(all))
     }
 
+    @Test(arguments: [(0.59, "a"), (0.3, nil)])
+    func `a lead must exceed what the loser gains from a neighbouring step size`(neighbour: Double, winner: String?)
+        throws
+    {
+        var pilot = PilotResult()
+        pilot.trials = zip([1, 2, 4], [0.6, neighbour, 0.1]).map { PilotResult.Trial(stepSize: $0, heldOutLoss: $1) }
+        let all = [("a", 0.4), ("b", 0.5)].map { label, loss in
+            let runs = (0..<3).map { seed in
+                var run = known
+                run.settings.seed = UInt64(seed)
+                run.points[2].loss = loss + 1e-4 * Double(seed)
+                run.add(pilot.figure(repeatedBy: ""))
+                return run
+            }
+            return (label: label, summary: RunSummary(ofAll: runs))
+        }
+        #expect(try #require(RunVerdict(all)).winner == winner)
+    }
+
     @Test(arguments: [(0.0, 0...8), (5, 90...100)])
     func `of 100 verdicts, few follow noise and most follow a lead`(errors: Double, expected: ClosedRange<Int>) throws {
         var random = RandomStream(seed: 1, for: .madeUpData)

@@ -32,8 +32,12 @@ public struct RunRequest {
         get { givenTuningByHeldOutRows ?? (problem is any SampledProblem && !options.hasTarget) }
         set { givenTuningByHeldOutRows = newValue }
     }
-    /// Whether short trials (a pilot) choose the step size, as in `relaxed train` without `--step-size`.
-    public var pilotsStepSize = false
+    /// Whether trials (a pilot) choose the step size, as in `relaxed train` without `--step-size`. Default: true for the
+    /// library's problems, if `options` have the step size that `TrainingOptions(_:for:workers:)` gave them.
+    public var pilotsStepSize: Bool {
+        get { givenPilot ?? (problem is any SampledProblem && options.derived.usualStepSize == options.stepSize) }
+        set { givenPilot = newValue }
+    }
     /// The name of the series in tables. Default: the algorithm with its settings.
     public var label: String?
     /// The values that a sweep has given to this series, by name. Tables have a column for each name.
@@ -41,6 +45,7 @@ public struct RunRequest {
     /// How threads are pinned.
     public var placement = PlacementPolicy.physicalFirst
 
+    private var givenPilot: Bool?
     package var givenTuningByHeldOutRows: Bool?
     /// Replaces `placement`.
     package var namedPlacement: PlacementRule?
@@ -101,6 +106,10 @@ public struct RunRequest {
     func options(seed: UInt64) -> TrainingOptions {
         var options = options
         options.reseed(seed)
+        // A request that says whether it names a schedule has its final one.
+        if hasPilot, namesSchedule == nil, options.derived.usualStepSize == options.stepSize {
+            options.useScheduleOfPilot(on: problem)
+        }
         if let startParameters { options.startParameters = startParameters(seed) }
         return options
     }
@@ -126,7 +135,8 @@ public struct RunRequest {
         var identity = problemIdentity ?? RunIdentity(of: problem)
         // Parameters that a saved model lacks are initialised randomly. Use a fixed seed for them here, so that all
         // runs of the series get the same identity.
-        identity.add(options(seed: 0))
+        let options = options(seed: 0)
+        identity.add(options)
         identity[.workers] = options.algorithm.facts.isSerial || hasChosenWorkers ? nil : "\(workers)"
         identity[.placement] =
             options.clock.kind.isVirtual || placementRule == .policy(.physicalFirst) ? nil : "\(placementRule)"

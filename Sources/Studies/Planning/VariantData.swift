@@ -138,7 +138,7 @@ package struct VariantData {
             hasGlobalBatch: fixesGlobalBatch && algorithms[0].facts.isDataParallel)
     }
 
-    /// Whether a pilot finds the step size of built-in algorithms. A study tunes its own, except over MPI.
+    /// Whether a pilot finds the step size. A study tunes its own, except over MPI.
     var hasPilot: Bool {
         if case .pilot = request.stepSizeChoice { return true }
         let isTraining = request.algorithms.purpose == .training
@@ -149,10 +149,9 @@ package struct VariantData {
         return hostedProblem.facts.stepSize == nil
     }
 
-    /// By default, a run with a program's own algorithm, codec or optimizer gets no pilot. That code may keep a state,
-    /// or ignore the step size.
+    /// The learning rate of a program's own optimizer counts as a given step size.
     private func hasPilot(for options: TrainingOptions) -> Bool {
-        hasPilot && (request.stepSizeChoice != nil || !request.parts.areUsed(by: options))
+        hasPilot && (request.stepSizeChoice != nil || options.stepRule.optimizer.facts.ownStepSize == nil)
     }
 
     /// How a saved model is continued, if a pilot search chooses its step size by default; nil otherwise.
@@ -207,32 +206,12 @@ package struct VariantData {
             }
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
             try options.completeDenseShare(with: defaultDenseShare)
-            if hasPilot(for: options), request.schedule == nil {
-                useScheduleOfPilot(&options, usualEpochs: defaults.usualEpochs)
-            }
+            if hasPilot(for: options), request.schedule == nil { options.useScheduleOfPilot(on: rows.problem) }
             options.replay = replay
             try request.addClock(&options, workers, rows.problem.parameterCount)
             if request.comparesUntimedCodec { options.waiveDeclaredCodecTime() }
             try options.check()
             return options
-        }
-    }
-
-    /// Gives the step sizes that a pilot will choose a schedule that suits them.
-    private func useScheduleOfPilot(_ options: inout TrainingOptions, usualEpochs: Int) {
-        let facts = options.algorithm.facts
-        // A pilot picks large steps. They must decay, or they leave noise in the final model.
-        let isConstantAuto = options.stepSize == StepSize(nil)
-        let exchangesMinibatches = facts.options.contains(.clock) && facts.batchSize > 1
-        if isConstantAuto, exchangesMinibatches { options.stepSize.annealing = .linear() }
-        // Adagrad's sums already shorten its steps, so the usual decay would stop rare features too early.
-        if options.stepRule.optimizer.facts.sumsSquares, options.stepSize.decay < 1, kind == .sparse {
-            options.stepSize = StepSize(nil, decay: 0.7).stretched(from: usualEpochs, to: options.epochs)
-        }
-        // A decay by epoch would make the steps tiny while a neural network is still learning.
-        if rows.problem is SparseNetworkProblem, facts.rowUse != .allRows {
-            options.stepSize = StepSize(options.stepSize.start, annealing: .linear())
-            options.derived.epochsOfStepSize = nil
         }
     }
 
@@ -273,7 +252,7 @@ package struct VariantData {
     private func epochs(usual: Int, batchSize: Int) -> Int {
         if request.algorithms.purpose == .training {
             let searchesStep = hasPilot || request.tuning != nil
-            guard searchesStep, request.problem == nil, request.parts.isEmpty else { return usual }
+            guard searchesStep, request.problem == nil, request.parts.optimizers.isEmpty else { return usual }
             // Named algorithms train as long as the default training would with their kind of steps.
             let hasMinibatches = request.algorithms.compared(on: kind).contains { $0.facts.batchSize > 1 }
             let defaults =

@@ -18,6 +18,8 @@ package struct RunVerdict: Encodable, Sendable {
         var canWin = true
         /// Whether a time is only an upper bound, because the evaluations around the target were far apart.
         var isUpperBound = false
+        /// By how much a neighbouring step size might lower the mean.
+        var forgoneGain = 0.0
 
         var mean: Double { Double.mean(of: values) }
     }
@@ -98,6 +100,7 @@ package struct RunVerdict: Encodable, Sendable {
         let work = isByTime ? nil : Self.unequalWork(of: usable, best: best.label)
         let allMissedTarget = !isByTime && (first.settings.targetLoss != nil || first.targetAccuracy != nil)
         let remark = (work.map { "; " + $0.text } ?? "") + (allMissedTarget ? "; no run reached the target" : "")
+        let leastLead = isByTime ? 0 : Self.errorOfPilots(in: runs)
         if isCutShort {
             text = result + "; no winner, because runs were interrupted"
         } else if let work, work.favoursBest {
@@ -106,7 +109,7 @@ package struct RunVerdict: Encodable, Sendable {
             text = result + "; one seed shows no winner, so try \(Setting.seeds) 3" + remark
         } else if case let close = scores.filter({ !Self.leads(best.values, $0.lowerBounds) }), !close.isEmpty {
             text = result + "; " + Self.doubt(about: best, against: close) + remark
-        } else if !isByTime, let runnerUp = scores.first, runnerUp.mean - best.mean < Self.errorOfPilots(in: runs) {
+        } else if let runnerUp = scores.first(where: { $0.mean - best.mean < max($0.forgoneGain, leastLead) }) {
             text =
                 result
                 + "; undecided against \(runnerUp.label), within the precision of the default step sizes, so try "
@@ -163,8 +166,9 @@ package struct RunVerdict: Encodable, Sendable {
     /// Scores a contestant by its values in `column`; nil if a run has none.
     private static func score(of contestant: Contestant, in column: RunColumn) -> Score? {
         let values = contestant.summary.runs.compactMap(column.value)
-        return values.count < contestant.summary.runs.count
-            ? nil : Score(label: contestant.label, values: values, lowerBounds: values)
+        guard values.count == contestant.summary.runs.count else { return nil }
+        let gain = contestant.summary.runs[0].pilot?.gainOfNeighbour { $0.heldOutLoss ?? $0.trainLoss }
+        return Score(label: contestant.label, values: values, lowerBounds: values, forgoneGain: gain?.amount ?? 0)
     }
 
     /// Scores a contestant by its time to the target; nil if no seed reached it. A seed that missed the target counts
@@ -173,10 +177,14 @@ package struct RunVerdict: Encodable, Sendable {
         let runs = contestant.summary.runs
         let reached = runs.count { $0.secondsToTarget != nil }
         if reached == 0 { return nil }
-        return Score(
+        var score = Score(
             label: contestant.label, values: runs.map { $0.secondsToTarget ?? $0.seconds },
             lowerBounds: runs.map { $0.targetCrossing?.earliestSeconds ?? $0.secondsToTarget ?? $0.seconds },
             canWin: reached == runs.count, isUpperBound: runs.contains { $0.targetCrossing?.isBound == true })
+        if let gain = runs[0].pilot?.gainOfNeighbour(in: \.updatesToTarget), gain.amount > 0 {
+            score.forgoneGain = score.mean * gain.amount / gain.from
+        }
+        return score
     }
 
     /// Whether the mean of `a` is below that of `b` by more than chance. Both have at least two values.
@@ -193,5 +201,19 @@ package struct RunVerdict: Encodable, Sendable {
         // underestimates them on average.
         let freedom = (error.freedom - 0.05).rounded(.up)
         return lead > error.standardError * StudentT.quantile(above: 0.025, freedom: freedom)
+    }
+}
+
+extension PilotResult {
+    /// By how much the next smaller or larger step size has lowered `value`, and the value of the chosen trial. Nil if
+    /// that trial has none.
+    fileprivate func gainOfNeighbour(in value: (Trial) -> Double?) -> (amount: Double, from: Double)? {
+        let ladder = trials.filter { $0.momentum == momentum && $0.denseShare == denseShare }
+            .sorted { $0.stepSize < $1.stepSize }
+        let chosenSize = stepSize ?? trials.first?.stepSize
+        guard let index = ladder.firstIndex(where: { $0.stepSize == chosenSize }), let own = value(ladder[index])
+        else { return nil }
+        let least = ladder.prefix(index + 2).suffix(from: max(0, index - 1)).compactMap(value).min() ?? own
+        return (own - least, own)
     }
 }

@@ -147,15 +147,15 @@ enum RunWarnings {
         return "all coding is free here, because \(codec) declares no time; \(Setting.codecTime) gives all codecs one"
     }
 
-    /// Warns if a comparison of algorithms uses untuned default step sizes, as user-defined algorithms do.
+    /// Warns if a comparison of algorithms uses default step sizes that no search has fitted to its question.
     /// Nil if all runs had a search, or were given their step sizes.
     private static func untunedSteps(of runs: [RunRecord]) -> String? {
         guard runs.contains(where: { $0.algorithmLabel != runs[0].algorithmLabel }) else { return nil }
         let defaults = runs.filter { run in
-            // A pilot (short trials before the run) judges the final loss, and not the time to a target.
+            // If no trial of a pilot has reached the target, the final loss has decided.
             let hasTarget = run.settings.targetLoss != nil || run.targetAccuracy != nil
-            let hasPilotTrials = run.pilot?.trials.isEmpty == false
-            let isSearched = run.isTuned || (hasPilotTrials && !hasTarget)
+            let hasSuitableTrial = run.pilot?.trials.contains { !hasTarget || $0.updatesToTarget != nil } ?? false
+            let isSearched = run.isTuned || hasSuitableTrial
             let hasDefaultStep = run.settings.options.map { $0[Setting.stepSize.name] == nil } ?? false
             return hasDefaultStep && !isSearched && run.theory == nil
         }

@@ -64,13 +64,21 @@ def test_the_trials_of_a_long_run_are_at_most_a_third_of_all_work():
     assert trials >= 3 and work <= run.record["samples"] / 2
 
 
-def test_a_declared_step_size_and_an_own_algorithm_get_no_trials():
-    async def plain(worker):
-        async for _ in worker.steps():
-            await worker.backward()
-            await worker.descend()
-
+def test_a_declared_step_size_gets_no_trials():
     declared = LeastSquares(1).train(declared=0.25, **VIRTUAL)
     assert declared.record["settings"]["stepSize"] == "0.25"
-    own = LeastSquares(1).train(algorithm=plain, **VIRTUAL)
-    assert "pilot" not in declared.record and "pilot" not in own.record
+    assert "pilot" not in declared.record
+
+
+def test_an_own_algorithm_gets_the_search_of_its_twin():
+    async def twin(worker):
+        async for _ in worker.steps():
+            await worker.backward()
+            worker.gradient = await worker.mean(worker.weight * worker.gradient)
+            await worker.descend()
+
+    own, built_in = (
+        LeastSquares(0.03).train(algorithm=algorithm, **VIRTUAL).record["settings"]
+        for algorithm in (rs.Algorithm(twin, model="same"), "gradient-aggregation")
+    )
+    assert own["stepSize"] == built_in["stepSize"] and "linear" in own["stepSize"]
