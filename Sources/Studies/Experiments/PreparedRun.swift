@@ -344,7 +344,7 @@ public struct PreparedRun: Sendable {
     /// suits a short trial can switch off the units of a neural network later on.
     private func lossOfFailure(_ result: TrainingResult, team: WorkerTeam) throws -> Double? {
         if try hasBlownUp(result, team: team) { return .infinity }
-        let isLikeTrials = pilotStepFactor == nil && options.faults.isNone && !callsHost
+        let isLikeTrials = pilotStepFactor == nil && options.faults.isNone
         let record = result.record
         guard isLikeTrials, record.status == .completed, let constant = record.constantLoss,
             let promised = pilot?.trials.compactMap(\.heldOutLoss).min(), promised < 0.8 * constant
@@ -400,10 +400,10 @@ public struct PreparedRun: Sendable {
         for retry in retries where !stop.isRequested {
             let other = try retry.makeOnce(team: team, stop: stop, probesLoad: probesLoad, checkpoint, progress)
             let failure = try lossOfFailure(other, team: team)
-            // A host program has seen the last run, and so must get that one.
+            // A host program has seen the last run, and so must get that one, even if it is worse.
             if failure == nil && (callsHost || other.record.status != .completed) { return other }
             let loss = try failure ?? self.loss(of: other.parameters, team: team)
-            if loss < lossToBeat || lossToBeat.isInfinite {
+            if loss < lossToBeat || lossToBeat.isInfinite || callsHost {
                 result = other
                 lossToBeat = loss
             } else if try lossOfFailure(result, team: team) == nil {

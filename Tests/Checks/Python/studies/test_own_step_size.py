@@ -82,3 +82,35 @@ def test_an_own_algorithm_gets_the_search_of_its_twin():
         for algorithm in (rs.Algorithm(twin, model="same"), "gradient-aggregation")
     )
     assert own["stepSize"] == built_in["stepSize"] and "linear" in own["stepSize"]
+
+
+def test_an_own_optimizer_that_asks_for_the_pilot_gets_its_schedule():
+    torch = pytest.importorskip("torch")
+
+    def own(model):
+        return torch.optim.SGD(model.parameters(), lr=0.01)
+
+    rows = torch.Generator().manual_seed(1)
+    x = torch.randn(256, 4, generator=rows)
+    data = torch.utils.data.TensorDataset(x, x.sum(1, keepdim=True))
+    problem = rs.TorchProblem(torch.nn.Linear(4, 1), torch.nn.MSELoss(), data)
+    options = {"algorithm": "gradient-aggregation", "workers": 2, **VIRTUAL}
+    (run,) = rs.train(problem, optimizer=own, step_size="pilot", **options)
+    assert run.record["settings"]["stepSize"].endswith("*linear")
+
+
+def test_an_own_algorithm_is_repeated_if_its_short_trials_have_misled():
+    async def fragile(worker):
+        """Forgets all once its step sizes add up to more than in any trial."""
+        path = 0.0
+        async for _ in worker.steps():
+            await worker.backward()
+            path += worker.step_size
+            await worker.descend()
+            if path > 100:
+                worker.x[:] = 0
+
+    x = np.random.default_rng(1).normal(size=(8000, 5)).astype(np.float32)
+    options = {"workers": 1, "epochs": 20, "batch_size": 64, **VIRTUAL}
+    (run,) = rs.train((x, x[:, 0] > 0), algorithm=fragile, **options)
+    assert run.record["pilot"]["wasDiscarded"] and run.loss < 0.4
