@@ -30,6 +30,8 @@ struct TrialPlan {
     private static let fewestWorkers = 8
     /// A stop rule usually ends a run within this many epochs.
     private static let epochsWithStopRule = 20
+    /// Longer trials show nothing new. Without this limit, a run that is meant to end by a signal would never begin.
+    private static let mostEpochs = 200.0
     /// Two epochs with this decay move a model about as far as a long run whose decay is `fastDecay`.
     private static let strongestDecay = 0.2
     private static let fastDecay = 0.3
@@ -183,7 +185,7 @@ struct TrialPlan {
     func length(fitting count: Int, into budget: Double, mostShare: Double) -> Length {
         func seconds(rows: Double) -> Double { self.seconds(of: length(rows: rows, mostShare: mostShare)) }
         let affordable = max(Self.fewTrials.least, min(Double(count), budget / seconds(rows: fewestRows)))
-        var rows = wholeRows
+        var rows = min(wholeRows, Self.mostEpochs * trainingRows * workerShare)
         while seconds(rows: rows) > budget / affordable, rows > rowsPerStep { rows *= 0.95 }
         return length(rows: rows, mostShare: mostShare)
     }
