@@ -420,6 +420,8 @@ public struct PreparedRun: Sendable {
         var options = options
         let takesPilotStepUnscaled = pilot != nil && (pilotStepFactor ?? 1) == 1
         options.attached.hasPilotedStep = options.replay?.hasPilotedStep ?? takesPilotStepUnscaled
+        // The user has not given this step size, so an own loop may ignore it without a note.
+        if pilot != nil { options.derived.usualStepSize = options.stepSize }
         // The other MPI processes wait for this message, and then call `follow`.
         var message = ControlMessage(place)
         message.add(pilot == nil ? nil : options.stepSize.start)

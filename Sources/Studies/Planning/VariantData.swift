@@ -149,9 +149,12 @@ package struct VariantData {
         return hostedProblem.facts.stepSize == nil
     }
 
-    /// The learning rate of a program's own optimizer counts as a given step size.
+    /// The learning rate of a program's own optimizer counts as a given step size. Over MPI, a program's own code may
+    /// rely on its process, and so must not run the trials of all ranks in process 0.
     private func hasPilot(for options: TrainingOptions) -> Bool {
-        hasPilot && (request.stepSizeChoice != nil || options.stepRule.optimizer.facts.ownStepSize == nil)
+        let hasOwnRate = options.stepRule.optimizer.facts.ownStepSize != nil
+        let spansProcesses = request.clock == .mpi && request.parts.areUsed(by: options)
+        return hasPilot && (request.stepSizeChoice != nil || !(hasOwnRate || spansProcesses))
     }
 
     /// How a saved model is continued, if a pilot search chooses its step size by default; nil otherwise.

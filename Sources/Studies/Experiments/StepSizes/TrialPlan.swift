@@ -90,9 +90,11 @@ struct TrialPlan {
     }
 
     /// Keeps a quarter of the workers. Returns false if the run needs them all, as it does for its staleness.
+    /// The loop of a host program may name its ranks.
     private mutating func dropWorkers() -> Bool {
         let workers = request.workers / 4
-        guard sampled != nil, workers >= Self.fewestWorkers, !request.options.algorithm.facts.evaluates.countsUpdates,
+        let needsAll = request.options.algorithm.facts.evaluates.countsUpdates || request.options.hasHostedSteps
+        guard sampled != nil, workers >= Self.fewestWorkers, !needsAll,
             let fewer = try? RunNeeds(problem: run.problem, workers: workers, evaluators: 1, options: request.options)
         else { return false }
         workerShare *= Double(workers) / Double(request.workers)

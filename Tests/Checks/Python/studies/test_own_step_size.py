@@ -101,16 +101,31 @@ def test_an_own_optimizer_that_asks_for_the_pilot_gets_its_schedule():
 
 def test_an_own_algorithm_is_repeated_if_its_short_trials_have_misled():
     async def fragile(worker):
-        """Forgets all once its step sizes add up to more than in any trial."""
-        path = 0.0
-        async for _ in worker.steps():
+        """Forgets all if it has made large steps, but later than any trial ends."""
+        largest = 0.0
+        async for step in worker.steps():
             await worker.backward()
-            path += worker.step_size
             await worker.descend()
-            if path > 100:
+            largest = max(largest, worker.step_size)
+            if largest > 1 and step > 1500:
                 worker.x[:] = 0
 
     x = np.random.default_rng(1).normal(size=(8000, 5)).astype(np.float32)
     options = {"workers": 1, "epochs": 20, "batch_size": 64, **VIRTUAL}
     (run,) = rs.train((x, x[:, 0] > 0), algorithm=fragile, **options)
     assert run.record["pilot"]["wasDiscarded"] and run.loss < 0.4
+
+
+def test_the_trials_of_an_own_algorithm_have_all_its_workers():
+    counts = set()
+
+    async def counting(worker):
+        counts.add(worker.workers)
+        async for _ in worker.steps():
+            await worker.backward()
+            await worker.descend()
+
+    x = np.random.default_rng(1).normal(size=(1024, 5)).astype(np.float32)
+    options = {"workers": 32, "epochs": 1, "batch_size": 8, **VIRTUAL}
+    (run,) = rs.train((x, x[:, 0] > 0), algorithm=counting, **options)
+    assert run.record["pilot"]["trials"] and counts == {32}
