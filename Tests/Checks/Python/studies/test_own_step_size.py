@@ -108,7 +108,7 @@ def test_an_own_algorithm_is_repeated_if_its_short_trials_have_misled():
             await worker.descend()
             largest = max(largest, worker.step_size)
             if largest > 1 and step > 1500:
-                worker.x[:] = 0
+                worker.x[:] = 1e-3
 
     x = np.random.default_rng(1).normal(size=(8000, 5)).astype(np.float32)
     options = {"workers": 1, "epochs": 20, "batch_size": 64, **VIRTUAL}
