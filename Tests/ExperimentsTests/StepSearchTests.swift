@@ -50,6 +50,10 @@ struct StepSearchTests {
         #expect(finished { x, _ in x > 9 ? 2 : max(0.5 - 1e-5 * x, 0.9 - 0.1 * x) }.choice.factor == 16)
     }
 
+    @Test func `a small loss does not stop it`() {
+        #expect(finished { x, _ in x > 6.5 ? .infinity : 0.001 * exp2(-x) }.choice.factor >= 32)
+    }
+
     @Test func `it stops if the step size has no effect`() {
         let search = finished { _, _ in 0.5 }
         #expect(search.hasNoEffect && search.scores.count == 2 && search.choice.power == 0)

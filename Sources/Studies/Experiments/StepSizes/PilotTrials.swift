@@ -37,6 +37,7 @@ struct PilotTrials {
         if let first = withShares.first, let last = withShares.last { search.variants = min(0, first)...max(0, last) }
         if isHeldOut, let sample = trial.problem as? any SampledProblem {
             search.constantLoss = sample.constantLoss
+            search.maySaturate = sample.minorityShare < 1
             // The rows outside the largest class decide how noisy a difference of two held-out losses is.
             let tellingRows = max(1, Double(sample.summary.test?.rows ?? 0) * sample.minorityShare)
             search.tolerance = max(Self.leastTolerance, 0.1 / tellingRows.squareRoot())

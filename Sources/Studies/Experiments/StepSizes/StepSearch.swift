@@ -52,6 +52,9 @@ struct StepSearch {
     var avoidsBorder = false
     /// Whether the search refines to factors of sqrt(2) everywhere. Otherwise it does so only next to a failure.
     var isFine = false
+    /// Whether a loss near 0 means that the model separates classes. Larger steps would only saturate it, so that it
+    /// cannot be trained further.
+    var maySaturate = false
     /// The loss before training.
     var firstLoss = Double.infinity
     /// The loss of the best constant prediction, if that is known.
@@ -209,10 +212,8 @@ struct StepSearch {
             && (self[a].time.isFinite || self[a].loss + 5 * tolerance * abs(self[a].loss) < self[b].loss)
     }
 
-    /// Whether the loss is nearly 0. Larger steps would only saturate the model, so that it cannot be trained further.
     private func isSolved(_ candidate: Candidate) -> Bool {
-        let isNearZero = plainLoss.isFinite && self[candidate].loss >= 0 && self[candidate].loss < plainLoss / 100
-        return tolerance > 0 && self[candidate].time.isInfinite && isNearZero
+        maySaturate && self[candidate].time.isInfinite && self[candidate].loss < plainLoss / 100
     }
 
     /// Whether the trial has diverged, or has ended clearly worse than it began.
