@@ -20,6 +20,8 @@ package struct RunVerdict: Encodable, Sendable {
         var isUpperBound = false
         /// By how much a neighbouring step size might lower the mean.
         var forgoneGain = 0.0
+        /// Whether the step size was neither given nor searched for, as with a program's own optimizer.
+        var lacksSearch = false
 
         var mean: Double { Double.mean(of: values) }
     }
@@ -100,7 +102,10 @@ package struct RunVerdict: Encodable, Sendable {
         let work = isByTime ? nil : Self.unequalWork(of: usable, best: best.label)
         let allMissedTarget = !isByTime && (first.settings.targetLoss != nil || first.targetAccuracy != nil)
         let remark = (work.map { "; " + $0.text } ?? "") + (allMissedTarget ? "; no run reached the target" : "")
-        let leastLead = isByTime ? 0 : Self.errorOfPilots(in: runs)
+        func leastLead(over loser: Score) -> Double {
+            if loser.lacksSearch && runs.contains(where: { $0.pilot != nil }) { return .infinity }
+            return max(loser.forgoneGain, isByTime ? 0 : Self.errorOfPilots(in: runs))
+        }
         if isCutShort {
             text = result + "; no winner, because runs were interrupted"
         } else if let work, work.favoursBest {
@@ -109,7 +114,7 @@ package struct RunVerdict: Encodable, Sendable {
             text = result + "; one seed shows no winner, so try \(Setting.seeds) 3" + remark
         } else if case let close = scores.filter({ !Self.leads(best.values, $0.lowerBounds) }), !close.isEmpty {
             text = result + "; " + Self.doubt(about: best, against: close) + remark
-        } else if let runnerUp = scores.first(where: { $0.mean - best.mean < max($0.forgoneGain, leastLead) }) {
+        } else if let runnerUp = scores.first(where: { $0.mean - best.mean < leastLead(over: $0) }) {
             text =
                 result
                 + "; undecided against \(runnerUp.label), within the precision of the default step sizes, so try "
@@ -167,8 +172,11 @@ package struct RunVerdict: Encodable, Sendable {
     private static func score(of contestant: Contestant, in column: RunColumn) -> Score? {
         let values = contestant.summary.runs.compactMap(column.value)
         guard values.count == contestant.summary.runs.count else { return nil }
-        let gain = contestant.summary.runs[0].pilot?.gainOfNeighbour { $0.heldOutLoss ?? $0.trainLoss }
-        return Score(label: contestant.label, values: values, lowerBounds: values, forgoneGain: gain?.amount ?? 0)
+        let run = contestant.summary.runs[0]
+        let gain = run.pilot?.gainOfNeighbour { $0.heldOutLoss ?? $0.trainLoss }
+        return Score(
+            label: contestant.label, values: values, lowerBounds: values, forgoneGain: gain?.amount ?? 0,
+            lacksSearch: run.pilot == nil && run.hasUntunedDefaultStep)
     }
 
     /// Scores a contestant by its time to the target; nil if no seed reached it. A seed that missed the target counts

@@ -155,9 +155,7 @@ enum RunWarnings {
             // If no trial of a pilot has reached the target, the final loss has decided.
             let hasTarget = run.settings.targetLoss != nil || run.targetAccuracy != nil
             let hasSuitableTrial = run.pilot?.trials.contains { !hasTarget || $0.updatesToTarget != nil } ?? false
-            let isSearched = run.isTuned || hasSuitableTrial
-            let hasDefaultStep = run.settings.options.map { $0[Setting.stepSize.name] == nil } ?? false
-            return hasDefaultStep && !isSearched && run.theory == nil
+            return run.hasUntunedDefaultStep && !hasSuitableTrial
         }
         if defaults.isEmpty { return nil }
         return "default step sizes can change the ranking; \(Setting("tune")) step-size compares fairly"
@@ -165,6 +163,11 @@ enum RunWarnings {
 }
 
 extension RunRecord {
+    /// Whether the step size comes neither from the user, nor from tuning or a theorem. A pilot may have found it.
+    var hasUntunedDefaultStep: Bool {
+        settings.options.map { $0[Setting.stepSize.name] == nil } == true && !isTuned && theory == nil
+    }
+
     /// The warnings on this run alone, for its record.
     package var warnings: [Note] { RunWarnings.on(seeds: [self]).map(Note.init(warning:)) }
 

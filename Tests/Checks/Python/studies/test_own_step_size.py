@@ -84,7 +84,7 @@ def test_an_own_algorithm_gets_the_search_of_its_twin():
     assert own["stepSize"] == built_in["stepSize"] and "linear" in own["stepSize"]
 
 
-def test_an_own_optimizer_that_asks_for_the_pilot_gets_its_schedule():
+def test_an_own_optimizer_loses_no_comparison_until_it_has_had_the_pilot():
     torch = pytest.importorskip("torch")
 
     def own(model):
@@ -92,9 +92,12 @@ def test_an_own_optimizer_that_asks_for_the_pilot_gets_its_schedule():
 
     rows = torch.Generator().manual_seed(1)
     x = torch.randn(256, 4, generator=rows)
-    data = torch.utils.data.TensorDataset(x, x.sum(1, keepdim=True))
+    data = x, x.sum(1, keepdim=True)
     problem = rs.TorchProblem(torch.nn.Linear(4, 1), torch.nn.MSELoss(), data)
     options = {"algorithm": "gradient-aggregation", "workers": 2, **VIRTUAL}
+    compared = rs.train(problem, optimizer=[own, "sgd"], seeds=3, **options)
+    assert compared[0].loss > 10 * compared[-1].loss
+    assert "undecided" in str(compared) and "wins" not in str(compared)
     (run,) = rs.train(problem, optimizer=own, step_size="pilot", **options)
     assert run.record["settings"]["stepSize"].endswith("*linear")
 
