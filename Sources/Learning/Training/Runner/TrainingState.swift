@@ -174,8 +174,10 @@ struct TrainingState {
         switch status {
         case .completed, .stoppedEarly, .timeLimit:
             if changed || epochs < 1 { return status }
-            let isKeptModelStationary = try evaluate(.gradient, true).gradientNormSquared == 0
-            return isKeptModelStationary ? status : .unchanged
+            let figures = try evaluate([.gradient, .training], true)
+            // If the model fits its rows exactly, rounding can leave a tiny gradient.
+            let negligible = figures.train?.loss == 0 ? 1e-10 : 0
+            return figures.gradientNormSquared ?? .infinity <= negligible ? status : .unchanged
         case .targetReached, .interrupted, .diverged, .unchanged: return status
         }
     }
