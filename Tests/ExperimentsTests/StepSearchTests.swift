@@ -5,10 +5,11 @@ import Testing
 
 /// The search on scripted losses. `x` is the logarithm to base 2 of a step size, and the search starts at 0.
 struct StepSearchTests {
-    private func finished(variants: ClosedRange<Int> = 0...0, _ loss: (_ x: Double, _ variant: Int) -> Double)
-        -> StepSearch
-    {
+    private func finished(
+        variants: ClosedRange<Int> = 0...0, negligibleShare: Double = 0, _ loss: (_ x: Double, _ variant: Int) -> Double
+    ) -> StepSearch {
         var search = StepSearch(start: 1, variants: variants, tolerance: 0.002, avoidsBorder: true, firstLoss: 1)
+        search.negligibleShare = negligibleShare
         while case let wanted = search.next, !wanted.isEmpty, search.scores.count < 100 {
             for candidate in wanted {
                 search.scores[candidate] = StepSearch.Score(loss: loss(Double(candidate.power) / 2, candidate.variant))
@@ -50,8 +51,9 @@ struct StepSearchTests {
         #expect(finished { x, _ in x > 9 ? 2 : max(0.5 - 1e-5 * x, 0.9 - 0.1 * x) }.choice.factor == 16)
     }
 
-    @Test func `a small loss does not stop it`() {
-        #expect(finished { x, _ in x > 6.5 ? .infinity : 0.001 * exp2(-x) }.choice.factor >= 32)
+    @Test func `a small loss stops it only if that is negligible`() {
+        func loss(_ x: Double, _ variant: Int) -> Double { x > 12.5 ? .infinity : 0.001 * exp2(-x) }
+        #expect(finished(loss).choice.factor >= 1_024 && finished(negligibleShare: 1e-4, loss).choice.factor == 16)
     }
 
     @Test func `it stops if the step size has no effect`() {

@@ -12,6 +12,9 @@ struct PilotTrials {
     typealias Candidate = StepSearch.Candidate
 
     private static let leastTolerance = 0.002
+    /// Below these shares of the loss without training, larger steps only chase rounding errors, or saturate a
+    /// classifier so that it cannot be trained further.
+    private static let negligibleShares = (usual: 1e-4, ofClassifier: 1e-2)
     private static let momentum = 0.9
     private static let denseShares = 0x1p-10...1.0
     /// Concurrent trials together may take this much memory, even if the run takes less.
@@ -32,12 +35,13 @@ struct PilotTrials {
         // The best step size falls with the square root of a run's length. Half a run counts as a whole one.
         reduction = shareOfRun > 0.5 ? 0 : min(StepSearch.stride, Int(-log2(shareOfRun).rounded()))
         search = StepSearch(start: trial.needs.stepSize, tolerance: Self.leastTolerance, avoidsBorder: reduction < 2)
+        search.negligibleShare = Self.negligibleShares.usual
         if trial.pilotsMomentum { search.variants = 0...1 }
         let withShares = (-5...5).filter { denseShare(of: $0).map(Self.denseShares.contains) ?? false }
         if let first = withShares.first, let last = withShares.last { search.variants = min(0, first)...max(0, last) }
         if isHeldOut, let sample = trial.problem as? any SampledProblem {
             search.constantLoss = sample.constantLoss
-            search.maySaturate = sample.minorityShare < 1
+            if sample.minorityShare < 1 { search.negligibleShare = Self.negligibleShares.ofClassifier }
             // The rows outside the largest class decide how noisy a difference of two held-out losses is.
             let tellingRows = max(1, Double(sample.summary.test?.rows ?? 0) * sample.minorityShare)
             search.tolerance = max(Self.leastTolerance, 0.1 / tellingRows.squareRoot())

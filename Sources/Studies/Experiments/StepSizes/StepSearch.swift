@@ -52,9 +52,8 @@ struct StepSearch {
     var avoidsBorder = false
     /// Whether the search refines to factors of sqrt(2) everywhere. Otherwise it does so only next to a failure.
     var isFine = false
-    /// Whether a loss near 0 means that the model separates classes. Larger steps would only saturate it, so that it
-    /// cannot be trained further.
-    var maySaturate = false
+    /// A loss below this share of `plainLoss` is as good as 0, and ends the scan.
+    var negligibleShare = 0.0
     /// The loss before training.
     var firstLoss = Double.infinity
     /// The loss of the best constant prediction, if that is known.
@@ -213,7 +212,9 @@ struct StepSearch {
     }
 
     private func isSolved(_ candidate: Candidate) -> Bool {
-        maySaturate && self[candidate].time.isInfinite && self[candidate].loss < plainLoss / 100
+        let score = self[candidate]
+        return score.time.isInfinite && score.loss >= 0 && plainLoss.isFinite
+            && score.loss < negligibleShare * plainLoss
     }
 
     /// Whether the trial has diverged, or has ended clearly worse than it began.
