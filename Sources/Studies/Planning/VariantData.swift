@@ -247,7 +247,8 @@ package struct VariantData {
         var other = self
         other.request.isOnlyTimed = true
         other.request.tuning = nil
-        other.request.stepSizeChoice = request.schedule.map { .given($0) }
+        // With a constant step size, its small minibatches would end worse than a constant prediction.
+        other.request.stepSizeChoice = .given(request.schedule ?? StepSize(nil, annealing: .linear()))
         return other
     }
 
