@@ -9,7 +9,9 @@ extension TrainingOptions {
         let kind = RowKind(of: problem)
         // A pilot picks large steps. They must decay, or they leave noise in the final model.
         let exchangesMinibatches = facts.options.contains(.clock) && facts.batchSize > 1
-        if stepSize == StepSize(stepRule.optimizer.facts.ownStepSize), exchangesMinibatches { stepSize.annealing = .linear() }
+        if stepSize == StepSize(stepRule.optimizer.facts.ownStepSize), exchangesMinibatches {
+            stepSize.annealing = .linear()
+        }
         // Adagrad's sums already shorten its steps, so the usual decay would stop rare features too early.
         if stepRule.optimizer.facts.sumsSquares, stepSize.decay < 1, kind == .sparse {
             let usualEpochs = RunDefaults(on: kind, comparing: [algorithm]).usualEpochs
