@@ -56,9 +56,10 @@ struct StartingModelTests {
         #expect(
             try run("classes --positive 3 --algorithm sgd --epochs 1 --model-in hinge").points[0].loss
                 == hinge.points.last?.loss)
-        let squared = try run("real --algorithm gd --objective squared --epochs 50 --model-out squared")
-        let continued = try run("real --algorithm sgd --epochs 1 --model-in squared")
-        #expect(abs((continued.points[0].loss ?? 1) - (squared.points.last?.loss ?? 0)) < 1e-9)
+        let squared = try run(
+            "real --algorithm gd --objective squared --epochs 50 --step-size auto --model-out squared")
+        #expect(
+            try run("real --algorithm sgd --epochs 1 --model-in squared").points[0].loss == squared.points.last?.loss)
         // This model is from another program. Its labels name the classes.
         try workspace.write(
             "other",
