@@ -138,6 +138,7 @@ extension HostedPart {
             guard Float(step).isNormal else { throw InputError(at: "step_size of \(name)", "must be above 0") }
             let bytes = unsafe try checked(given.state_bytes, in: 0...1 << 60, "state_bytes")
             self.init(name, .optimizer(stepSize: step, isAdaptive: unsafe given.is_adaptive != 0, stateBytes: bytes))
+            wantsPilot = unsafe given.wants_pilot != 0
         case RELAXED_CODEC:
             let error = unsafe try checked(given.largest_error, "largest_error")
             let isUnbiased = unsafe given.is_unbiased != 0

@@ -95,6 +95,7 @@ class CPart(ctypes.Structure):
         ("name", c_char_p),
         ("step_size", c_double),
         ("is_adaptive", c_int32),
+        ("wants_pilot", c_int32),
         ("state_bytes", c_int64),
         ("is_unbiased", c_int32),
         ("has_memory", c_int32),

@@ -149,12 +149,11 @@ package struct VariantData {
         return hostedProblem.facts.stepSize == nil
     }
 
-    /// The learning rate of a program's own optimizer counts as a given step size. Over MPI, a program's own code may
-    /// rely on its process, and so must not run the trials of all ranks in process 0.
+    /// Over MPI, a program's own code may rely on its process, and so must not run the trials of all ranks in process 0.
     private func hasPilot(for options: TrainingOptions) -> Bool {
-        let hasOwnRate = options.stepRule.optimizer.facts.ownStepSize != nil
         let spansProcesses = request.clock == .mpi && request.parts.areUsed(by: options)
-        return hasPilot && (request.stepSizeChoice != nil || !(hasOwnRate || spansProcesses))
+        let keepsStepSize = spansProcesses || options.stepRule.optimizer.facts.hasGivenStepSize
+        return hasPilot && (request.stepSizeChoice != nil || !keepsStepSize)
     }
 
     /// How a saved model is continued, if a pilot search chooses its step size by default; nil otherwise.
@@ -318,7 +317,10 @@ package struct VariantData {
             // An algorithm whose step size cannot fall keeps its default.
             if let runs = try? PreparedRun.all(of: tuned, on: machine, stop: request.stop) { return runs }
         }
-        return try PreparedRun.all(of: usual, on: machine, stop: request.stop)
+        let runs = try PreparedRun.all(of: usual, on: machine, stop: request.stop)
+        guard request.isOnlyTimed, options.stepSize.start == nil else { return runs }
+        // Nothing searches for its step size, and on single rows the noise of `auto` can undo all that it learns.
+        return runs.map { $0.starting(at: StepSize.rounded($0.needs.stepSize / 4)) }
     }
 
     private func runRequest(_ options: TrainingOptions, workers: Int, team: Placement) -> RunRequest {

@@ -132,7 +132,7 @@ package struct VariantRequest {
     func mayScaleFeatures() throws(InputError) -> Bool {
         if let replay { return try RecordedOrder(reading: replay).scalesAsNeeded }
         let rule = commonOptions.stepRule
-        let hasFixedStep = schedule?.start != nil || usesTheoreticalStepSize || rule.optimizer.facts.ownStepSize != nil
+        let hasFixedStep = schedule?.start != nil || usesTheoreticalStepSize || rule.optimizer.facts.hasGivenStepSize
         return !hasFixedStep && data.l2 == nil && rule.weightDecay == 0
     }
 

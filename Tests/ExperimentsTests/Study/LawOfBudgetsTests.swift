@@ -160,7 +160,7 @@ import Testing
         for config in 0..<4 { trials.configs[config].isModelled = true }
         trials.configs[3].alternativeTo = 1
         for config in 2..<4 { trials.configs[config].runCount = 0 }
-        trials.configs[3].work.perRow = 1e5
+        trials.configs[3].work.secondsPerRow = 1e-4
         try trials.study(budget: 60)
         let race = try #require(trials.record.races[1])
         #expect(race.own?.seeds == 8 && race.toleratedDelay != nil)

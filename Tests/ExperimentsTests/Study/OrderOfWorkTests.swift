@@ -50,7 +50,7 @@ import Testing
                 trials.configs[index].hasOpenLength = true
             }
             // Even at its shortest length, tuning this configuration would take 5 s of counted work.
-            trials.configs[3].workOfRun.perRow = 1e5
+            trials.configs[3].workOfRun.secondsPerRow = 1e-4
             try trials.study(budget: 8)
             return trials.record
         }

@@ -97,7 +97,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
                 config.hasDelays = one.workers > 1
                 config.longestDelay = one.passOverRows == 0 ? 1 << 20 : 0
                 config.width = one.workers == 1 ? cores : 1
-                config.work.perTrial = 2e7
+                config.work.secondsPerRun = 0.02
                 config.constantLoss = 1
                 configs.append(config)
             }

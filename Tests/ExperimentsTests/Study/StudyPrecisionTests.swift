@@ -9,7 +9,7 @@ import Testing
     /// One worker and 51, which need twice the rows. Their counted work allows only three seeds.
     private func twoConfigs(noise: Double, study: Int = 0) -> ScriptedTrials {
         let trials = ScriptedTrials([[1, 51].map { .init(workers: $0, secondsPerRow: 1e-6) }])
-        for index in 0...1 { (trials.configs[index].work.perTrial, trials.configs[index].repeatCount) = (1e9, 0) }
+        for index in 0...1 { (trials.configs[index].work.secondsPerRun, trials.configs[index].repeatCount) = (1, 0) }
         trials.disturb = { loss, trial, config in
             0.2 + (loss - 0.2) * exp(noise * (ScriptedTrials.luck(study, config, trial.seed) - 0.5))
         }

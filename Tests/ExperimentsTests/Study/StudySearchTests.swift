@@ -62,10 +62,10 @@ import Testing
         try #require(MeanRatio(values)?.logarithm.standardError) * Double(values.count).squareRoot()
     }
 
-    @Test(arguments: [(1e3, 32), (2e7, 8), (1e9, 3)]) func `counted work fixes the seeds`(work: Double, seeds: Int)
+    @Test(arguments: [(1e-6, 32), (0.02, 8), (1, 3)]) func `counted work fixes the seeds`(work: Double, seeds: Int)
         throws
     {
-        trials.configs[0].work.perTrial = work
+        trials.configs[0].work.secondsPerRun = work
         try trials.study()
         #expect(trials.record.races[0]?.own?.seeds == seeds)
     }

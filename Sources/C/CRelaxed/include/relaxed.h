@@ -297,6 +297,8 @@ typedef struct relaxed_part {
     double step_size;
     /// For an optimizer: whether its steps are independent of the gradient's scale.
     int32_t is_adaptive;
+    /// For an optimizer: whether `step_size` is only a guess, from which the pilot searches.
+    int32_t wants_pilot;
     /// For an optimizer: the size of its state.
     int64_t state_bytes;
     /// For a codec: whether it is unbiased, and so needs no error feedback.

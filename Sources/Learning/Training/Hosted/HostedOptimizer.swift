@@ -7,14 +7,10 @@ internal import Platform
 /// An optimizer whose rule and state belong to the host. Once the job is cancelled, a step changes nothing.
 final class HostedOptimizer: Optimizer {
     /// Wraps a host's optimizer as an `OptimizerKind`. `bytesPerFloat` is the size of its state per parameter.
-    static func kind(_ name: String, _ link: HostLink, stepSize: Double, isAdaptive: Bool, bytesPerFloat: Double)
-        -> OptimizerKind
-    {
-        var facts = OptimizerFacts(name: name, summary: "your own optimizer", stepSize: isAdaptive ? stepSize : nil)
-        facts.ownStepSize = stepSize
-        return OptimizerKind(facts) { _, setup throws(InputError) in
+    static func kind(_ facts: OptimizerFacts, _ link: HostLink, bytesPerFloat: Double) -> OptimizerKind {
+        OptimizerKind(facts) { _, setup throws(InputError) in
             guard setup.weightDecay == 0 else {
-                throw InputError(at: .weightDecay, "cannot be combined with your optimizer \(name); set it there")
+                throw InputError(at: .weightDecay, "cannot be combined with your optimizer \(facts.name); set it there")
             }
             let mostBytes = 0x1p60  // keeps the conversion to Int from overflowing
             try MemoryCount.add(Int(min(mostBytes, bytesPerFloat * Double(setup.count))))

@@ -18,6 +18,8 @@ package struct HostedPart: Sendable {
     package let kind: Kind
     /// Whether a codec is told the shapes of the tensors in its vectors.
     package var takesShapes = false
+    /// Whether an optimizer's step size is only a guess.
+    package var wantsPilot = false
     /// Text that changes whenever the part's behaviour changes. It becomes part of a run's identity.
     package var fingerprint: String?
     /// An algorithm's name in tables and records, if that is not `name`.
@@ -55,8 +57,11 @@ package struct HostedParts: Sendable {
             case .optimizer(let stepSize, let isAdaptive, let stateBytes):
                 // Without a problem of the host, the model's size is unknown, and the state counts as empty.
                 let bytes = Double(stateBytes) / Double(problem?.parameterCount ?? .max)
-                optimizers.append(
-                    HostedOptimizer.kind(name, link, stepSize: stepSize, isAdaptive: isAdaptive, bytesPerFloat: bytes))
+                var facts = OptimizerFacts(
+                    name: name, summary: "your own optimizer", stepSize: isAdaptive ? stepSize : nil)
+                facts.ownStepSize = stepSize
+                facts.hasGivenStepSize = !part.wantsPilot
+                optimizers.append(HostedOptimizer.kind(facts, link, bytesPerFloat: bytes))
             case .codec(let isUnbiased, let hasMemory, let error):
                 codecs[name] = CodecConfiguration(name) {
                     HostedCodec(

@@ -49,8 +49,10 @@ public struct OptimizerFacts: Sendable {
     public let stepSize: Double?
     /// Whether weight decay shrinks x directly. Otherwise it is an L2 term of the gradient.
     public let decouplesWeightDecay: Bool
-    /// The step size that the user gave as a setting of the optimizer. It overrides every default.
+    /// The step size of a host program's optimizer. It replaces `auto`.
     package internal(set) var ownStepSize: Double?
+    /// Whether the user has chosen `ownStepSize`, so that no search may change it.
+    package internal(set) var hasGivenStepSize = false
     /// Whether the optimizer makes the plain step x -= gamma g, unless it is given settings.
     var isPlainStep = false
     /// Whether its momentum is always Nesterov's.

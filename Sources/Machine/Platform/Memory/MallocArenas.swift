@@ -1,4 +1,4 @@
-// Keeps the C library's allocator within a limit on the address space, such as `ulimit -v`.
+// Keeps the C library's allocator from holding memory and addresses that it does not need.
 
 internal import CPlatformShims
 internal import Glibc
@@ -7,6 +7,9 @@ internal import Glibc
 package enum MallocArenas {
     /// The addresses that an arena reserves, however little it holds. By default, each thread gets one.
     private static let reservedBytes: UInt = 64 << 20
+
+    /// Without this, what one thread has freed stays in its arena, while other threads allocate more.
+    package static func returnFreedMemory() { malloc_trim(0) }
 
     /// Lets the arenas take at most a sixteenth of the limit, if there is one. Call this before threads start.
     package static func fitAddressLimit() {

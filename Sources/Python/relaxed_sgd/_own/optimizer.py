@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import inspect
 import itertools
 from dataclasses import dataclass
 from typing import Any
@@ -97,6 +98,7 @@ class OwnOptimizer(Part):
             c.OPTIMIZER,
             step_size=float(self._rates[0] or 1),
             is_adaptive=not all(isinstance(o, torch.optim.SGD) for o in optimizers),
+            wants_pilot=all(map(_has_default_rate, optimizers)),
             state_bytes=sum(
                 v.numel() * v.element_size() for v in states if torch.is_tensor(v)
             ),
@@ -246,6 +248,14 @@ class OwnOptimizer(Part):
 
 def _has_modes(optimizer: Any) -> bool:
     return all(callable(getattr(optimizer, name, None)) for name in ("train", "eval"))
+
+
+def _has_default_rate(optimizer: Any) -> bool:
+    """Whether the user has left out `lr`. A given rate is another object, even if equal."""
+    declared = inspect.signature(type(optimizer)).parameters.get("lr")
+    return declared is not None and all(
+        group.get("lr") is declared.default for group in optimizer.param_groups
+    )
 
 
 def _fails(function: Any, *arguments: Any) -> bool:

@@ -48,6 +48,7 @@ package struct Pilot {
         if stop.isRequested { return nil }
         if cache[key] == nil { result.seconds = Double(monotonicNanoseconds() - start) / 1e9 }
         cache[key] = result
+        MallocArenas.returnFreedMemory()
         // The trials of an own model may have fewer workers than the run, whose `auto` allows for its staleness.
         if !isBuiltIn, result.stepSize != nil { result.stepSize = StepSize.rounded(result.factor * run.needs.stepSize) }
         return result

@@ -22,6 +22,8 @@ struct TrialPlan {
 
     /// The trials of a short run may take this long, even if that is longer than the run.
     private static let freeSeconds = 1.0
+    /// A host program's steps may take this many times as long as counted.
+    private static let hostSlowness = 7.0
     /// Shorter trials can hardly show whether a step size is stable, so the pilot first makes fewer of them.
     private static let fewestSteps = 8.0
     /// Staleness, local steps and momentum take about this many steps to act.
@@ -45,7 +47,7 @@ struct TrialPlan {
     private let run: PreparedRun
     /// `auto` comes from all rows, because a sample may lack the longest ones.
     private let automaticStepSize: Double
-    private var cost: TrialCost
+    private var cost: RunCost
     /// The share of the run's workers that a trial keeps. It has at most this share of the rows.
     private var workerShare = 1.0
 
@@ -78,14 +80,15 @@ struct TrialPlan {
         guard let needs else { return nil }
         self.needs = needs
         automaticStepSize = needs.stepSize
-        budget = Self.budget(of: run, as: request, TrialCost(of: request, needs, callsHost: run.usesHostedParts))
+        cost = RunCost(of: run.problem, request.options, needs, callsHost: run.usesHostedParts)
+        budget = Self.budget(of: run, as: request, cost)
         // If a run has few steps, a trial must not lose a quarter of them. Its minibatches shrink instead.
         let stepsPerEpoch = Double(run.problem.rowCount) / Double(request.workers) / Double(request.options.batchSize)
         if sampled != nil, stepsPerEpoch < Self.ampleSteps, options.steps == nil, options.rounds == nil {
             request.options.batchSize -= request.options.batchSize / 4
         }
         self.request = request
-        cost = TrialCost(of: request, needs, callsHost: run.usesHostedParts)
+        cost = RunCost(of: run.problem, request.options, needs, callsHost: run.usesHostedParts)
         while Self.fewTrials.wanted * seconds(of: length(rows: fewestRows, mostShare: 1)) > budget, dropWorkers() {}
     }
 
@@ -100,20 +103,23 @@ struct TrialPlan {
         workerShare *= Double(workers) / Double(request.workers)
         request.workers = workers
         needs = fewer
-        cost = TrialCost(of: request, fewer, callsHost: run.usesHostedParts)
+        cost = RunCost(of: run.problem, request.options, fewer, callsHost: run.usesHostedParts)
         return true
     }
 
     /// The default training is chosen for speed, and so gets only a part of the run's time.
-    private static func budget(of run: PreparedRun, as trial: RunRequest, _ cost: TrialCost) -> Double {
+    private static func budget(of run: PreparedRun, as trial: RunRequest, _ cost: RunCost) -> Double {
         let options = run.options
         // A trial on the virtual clock has one thread, where a run on a real clock has one for each worker.
         let losesThreads = trial.options.clock.kind.isVirtual && !options.clock.kind.isVirtual
         let threads = losesThreads || options.clock.processes != nil ? run.workers : 1
         var runSeconds = cost.setUp + run.usualRows * cost.perTrainedRow / Double(threads)
-        if let limit = options.maxSeconds, !options.clock.kind.isVirtual { runSeconds = min(runSeconds, limit) }
+        let slowness = run.usesHostedParts || run.problem is HostedProblem ? hostSlowness : 1
+        if let limit = options.maxSeconds, !options.clock.kind.isVirtual {
+            runSeconds = min(runSeconds, limit / slowness)
+        }
         let shareOfDefault = run.problem is any SampledProblem ? 1.0 / 3 : 1.0 / 2
-        return max(freeSeconds, runSeconds * (run.isDefaultTraining ? shareOfDefault : 1))
+        return max(freeSeconds / slowness, runSeconds * (run.isDefaultTraining ? shareOfDefault : 1))
     }
 
     // MARK: Lengths

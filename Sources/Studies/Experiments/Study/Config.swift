@@ -103,8 +103,8 @@ final class Config: Hashable {
     /// What the long runs have so far.
     var progress: ConfigProgress { trials.progress(of: self) }
 
-    /// The counted work of a trial. Unlike a time, it is the same on every machine.
-    func work(rows: Double) -> Double { plan.work.perTrial + rows * plan.work.perRow * (1 + passOverRows) }
+    /// The seconds of a trial by counted work.
+    func work(rows: Double) -> Double { plan.work.secondsPerRun + rows * plan.work.secondsPerRow * (1 + passOverRows) }
 
     static func == (a: Config, b: Config) -> Bool { a === b }
     func hash(into hasher: inout Hasher) { hasher.combine(number) }

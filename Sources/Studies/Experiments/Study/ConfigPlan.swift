@@ -75,10 +75,10 @@ struct ConfigPlan {
     var width = 1
     /// How many trials that differ only in their step sizes share one pass over the rows, on one thread.
     var stepsPerPass = 1
-    /// The counted work of a trial. A unit takes very roughly a nanosecond.
-    var work = (perRow: 100.0, perTrial: 1e6)
-    /// The same for a long run, which is never replayed. It includes an estimate for passes over the whole model.
-    var workOfRun = (perRow: 100.0, perTrial: 1e6)
+    /// The time of a trial by counted work, which is the same on every machine.
+    var work: TimeEstimates.Pace = (1e-7, 1e-3)
+    /// The same for a long run, which is never replayed.
+    var workOfRun: TimeEstimates.Pace = (1e-7, 1e-3)
 
     /// Says on which rows the trials are evaluated. Its `loss` has a meaning only if the user has given it.
     var target = RaceTarget(loss: 0, isOnTestRows: true, isSample: false, isGiven: false)

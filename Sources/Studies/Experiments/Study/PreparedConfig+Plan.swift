@@ -12,6 +12,8 @@ extension PreparedConfig {
     /// A model with fewer operations in a step is replayed on one thread. Its workers are no faster than that, and its
     /// trials are too short for them to overlap.
     private static let fewOperations = 2e4
+    /// The time to check a run, and to make its record.
+    private static let secondsOfRecord = 1e-3
 
     /// The plan of this configuration, which has the index `number` in `study`. At most `mostAtOnce` trials run at the
     /// same time.
@@ -45,8 +47,8 @@ extension PreparedConfig {
         plan.mayBeTimedFirst = mayBeTimedFirst
         describeTrials(in: &plan, recipe, single: study.configs[plan.single].runs[0], mostAtOnce: mostAtOnce)
         describeLoss(in: &plan, recipe)
-        plan.work = countedWork(isReplayed: plan.isReplayed, recipe)
-        plan.workOfRun = workOfRun(recipe)
+        plan.work = countedPace(isReplayed: plan.isReplayed, recipe)
+        plan.workOfRun = countedPace(isReplayed: false, recipe)
         return plan
     }
 
@@ -67,8 +69,8 @@ extension PreparedConfig {
         let clock = run.options.clock
         let recipe = TrialRecipe(run)
         let rows = lengths(fewestRows: recipe.fewestRows).map(\.rows).min() ?? 0
-        let work = workOfRun(recipe)
-        let onOneCore = CountedWork.secondsPerUnit * (work.perTrial + rows * work.perRow)
+        let pace = countedPace(isReplayed: false, recipe)
+        let onOneCore = pace.secondsPerRun + rows * pace.secondsPerRow
         guard !clock.kind.isVirtual else { return Double(runs.count) * onOneCore }
         let cores = Double(run.workers) / Double(max(1, run.placement.oversubscription))
         let megabytes = 4e-6 * Double(run.problem.parameterCount)
@@ -77,15 +79,14 @@ extension PreparedConfig {
         return Double(runs.count) * (onOneCore / cores + waiting)
     }
 
-    private func workOfRun(_ recipe: TrialRecipe) -> (perRow: Double, perTrial: Double) {
+    /// The counted time of a trial or a run, with its evaluation. It decides the planned seeds, and the length of runs on
+    /// the virtual clock.
+    private func countedPace(isReplayed: Bool, _ recipe: TrialRecipe) -> TimeEstimates.Pace {
         let run = firstRun
-        var work = countedWork(isReplayed: false, recipe)
-        // Workers with models of their own average them whole, even if their steps are sparse.
-        let averagesModels = run.workers > 1 && run.options.algorithm.facts.evaluates == .windows
-        if run.needs.hasDenseSteps || averagesModels {
-            work.perRow += Work.ofParameter * Double(run.problem.parameterCount) / Double(run.options.rowsPerUpdate)
-        }
-        return work
+        let cost = RunCost(of: run.problem, run.options, run.needs, callsHost: run.usesHostedParts)
+        let judgedRows = Double(run.problem.summary.test?.rows ?? run.problem.rowCount) / (recipe.judgesSample ? 8 : 1)
+        let fixed = Self.secondsOfRecord + judgedRows * cost.perEvaluatedRow
+        return isReplayed ? (cost.perPlainRow, fixed) : (cost.perTrainedRow, fixed + cost.setUp)
     }
 
     /// Says which threads make the trials, and which configurations share them.
@@ -131,39 +132,5 @@ extension PreparedConfig {
         let builtIn = needsConstantLoss ? run.problem as? any SampledProblem : nil
         plan.constantLoss = plan.target.isOnTestRows ? builtIn?.constantLoss : builtIn?.constantTrainingLoss
         plan.continuesModel = run.options.startParameters != nil
-    }
-
-    /// Very rough nanoseconds. They decide the planned seeds, and the length of runs on the virtual clock. So they
-    /// must not be measured, nor changed lightly.
-    private enum Work {
-        static let ofTrial = 1e6
-        static let ofRow = 100.0
-        static let operationsInUnit = 10.0
-        static let ofMessage = 1e3
-        /// A dense step passes over each parameter several times.
-        static let ofParameter = 0.5
-        static let ofCallToHost = 3e5
-        /// Training on a row takes as long as evaluating this many.
-        static let judgedRowsPerRow = 3.0
-        /// A sample has one of this many rows.
-        static let rowsPerSampledRow = 8.0
-    }
-
-    /// The work of a trial for each row that it trains on, and its fixed work of setting up and evaluating.
-    private func countedWork(isReplayed: Bool, _ recipe: TrialRecipe) -> (perRow: Double, perTrial: Double) {
-        let run = firstRun
-        let problem = run.problem
-        // One thread simulates all messages of a collective, and a ring has N for each worker.
-        let isSimulatedRing = run.options.clock.kind.isVirtual && run.options.algorithm.facts.isDataParallel
-        let sendsNothing = isReplayed || run.needs.isInPlace
-        let messages: Double = if sendsNothing { 0 } else if isSimulatedRing { Double(run.workers) } else { 1 }
-        let ofStep = run.callsHost ? Work.ofCallToHost : Work.ofMessage * messages
-        let ofRow = Work.ofRow + problem.operationsPerRow / Work.operationsInUnit
-        let judgedRows =
-            Double(problem.summary.test?.rows ?? problem.rowCount) / (recipe.judgesSample ? Work.rowsPerSampledRow : 1)
-        return (
-            ofRow + ofStep / Double(run.options.rowsPerUpdate),
-            Work.ofTrial + judgedRows * ofRow / Work.judgedRowsPerRow + Double(problem.parameterCount)
-        )
     }
 }

@@ -16,7 +16,7 @@ enum Seeds {
     static let levels = [fewest, 5, usual, 16, TargetCrossing.mostSeeds]
 
     /// The counted work that the trials of one cell may take: about a third of a second.
-    private static let workOfCell = 3e8
+    private static let workOfCell = 0.3
     /// More than the usual seeds may take the work of this many long runs.
     private static let longRunsOfCell = 5.0
     /// The trials near the target usually have this share of a long run.

@@ -9,7 +9,7 @@ internal import Training
 extension VariantRequest {
     /// Whether the user has chosen the step size, or a way to find it.
     var hasGivenStep: Bool {
-        stepSizeChoice != nil || tuning != nil || commonOptions.stepRule.optimizer.facts.ownStepSize != nil
+        stepSizeChoice != nil || tuning != nil || commonOptions.stepRule.optimizer.facts.hasGivenStepSize
     }
 
     /// Whether the study may shorten its runs: the user has not given their length. On the virtual clock, counted work

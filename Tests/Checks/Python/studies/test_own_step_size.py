@@ -102,6 +102,22 @@ def test_an_own_optimizer_loses_no_comparison_until_it_has_had_the_pilot():
     assert run.record["settings"]["stepSize"].endswith("*linear")
 
 
+def test_an_own_optimizer_without_a_rate_does_as_well_as_its_built_in_twin():
+    torch = pytest.importorskip("torch")
+    x = torch.randn(256, 4, generator=torch.Generator().manual_seed(1))
+    data = x, x.sum(1, keepdim=True)
+    problem = rs.TorchProblem(torch.nn.Linear(4, 1), torch.nn.MSELoss(), data)
+    options = {"algorithm": "gradient-aggregation", "workers": 2, **VIRTUAL}
+
+    def with_rate(model):
+        return torch.optim.Adam(model.parameters(), lr=1e-3)
+
+    (kept,) = rs.train(problem, optimizer=with_rate, **options)
+    own, twin = rs.train(problem, optimizer=[torch.optim.Adam, "adam"], **options)
+    assert "pilot" not in kept.record and "pilot" in own.record
+    assert max(own.loss, twin.loss) < kept.loss / 100
+
+
 def test_an_own_algorithm_is_repeated_if_its_short_trials_have_misled():
     async def fragile(worker):
         """Forgets all if it has made large steps, but later than any trial ends."""

@@ -38,15 +38,7 @@ extension TimeEstimates {
 
 /// The times on one core of a typical machine. They are the same on every machine, whatever its cores and its load.
 struct CountedWork: TimeEstimates {
-    static let secondsPerUnit = 1e-9
-
-    func paceOfRuns(_ config: Config) -> Pace { pace(of: config.plan.workOfRun) }
-    func paceOfTrials(_ config: Config) -> Pace {
-        pace(of: config.plan.isReplayed ? config.plan.work : config.plan.workOfRun)
-    }
+    func paceOfRuns(_ config: Config) -> Pace { config.plan.workOfRun }
+    func paceOfTrials(_ config: Config) -> Pace { config.plan.work }
     func width(of config: Config) -> Int { 1 }
-
-    private func pace(of work: (perRow: Double, perTrial: Double)) -> Pace {
-        (Self.secondsPerUnit * work.perRow, Self.secondsPerUnit * work.perTrial)
-    }
 }
