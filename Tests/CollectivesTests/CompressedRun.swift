@@ -73,7 +73,7 @@ struct CompressedRun {
             outcome.uncompressedBytes = average.uncompressedBytes
             if case .virtual(let cost) = clock {
                 outcome.predictedSeconds = average.predictedSeconds(over: cost)
-                outcome.closedForm = average.programs().closedForm(over: cost)
+                outcome.closedForm = average.programs().formula(over: cost).flatMap { $0.isExact ? $0.seconds : nil }
             }
             return outcome
         }

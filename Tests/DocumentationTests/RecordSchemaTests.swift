@@ -24,6 +24,7 @@ import Training
             let processes, ranksPerProcess: Int?
             let cutsLayers, choosesWithinChunks, sendsLists, sendsRowFactors, sentNothing, fp16Overflowed: Bool?
             let fp16UnderflowShare, listBytesPerIteration: Double?
+            let meanExchange: MeanExchange?
             let unreadOptions, collectiveOfSums: String?
             /// Only older records have it.
             let appliedShare: Double?
@@ -125,13 +126,13 @@ import Training
         """,
         "advise-range": #"{"places": [{"adamCandidate": ""}]}"#,
         "bench-codecs": """
-        {"smallestCodec": "", "choices": [{"compressedSeconds": 1, "givenCodec": "", "neededBytesPerSecond": 1}], "rows": [{\(standing), \(stopped)}],
+        {"smallestCodec": "", "rows": [{\(standing), \(stopped)}],
          "totals": [{\(standing)}]}
         """,
         "bench-collectives": """
         {"straggler": "", "fits": [{"distance": ""}], "placement": {"notices": [""]}, "cost": {"links": [""]},
-         "choices": [{"adamArguments": "", "adamSeconds": 1}],
-         "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": "", \(moved), \(stopped)}]}
+         "choices": [{"adamArguments": "", "adamSeconds": 1, "latencySeconds": 1}],
+         "rows": [{"latencySeconds": 1, "lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": "", \(moved), \(stopped)}]}
         """,
         "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": "", \#(standing), \#(moved), \#(stopped)}]}"#,
         "bench-compare": #"{"rows": [{"distance": "", "bitsPerSecond": 1}], "warnings": [""]}"#,

@@ -88,11 +88,11 @@ import Testing
 
     @Test func `a vector is cut into the element ranges M r / N`() {
         let chunks = VectorChunks(elements: 10, count: 4)
-        #expect((0..<4).map { chunks.megabytes(of: $0) } == [8e-6, 12e-6, 8e-6, 12e-6])
-        #expect(chunks.megabytes(of: 1..<3) == 20e-6)
+        #expect((0..<4).map { chunks.megabytes(of: $0..<$0 + 1, from: 0, terms: 1) } == [8e-6, 12e-6, 8e-6, 12e-6])
+        #expect(chunks.megabytes(of: 1..<3, from: 0, terms: 1) == 20e-6)
         #expect(chunks.megabytes == 40e-6)
-        #expect(VectorChunks(elements: 2, count: 5).megabytes(of: 0) == 0)
-        #expect(VectorChunks(megabytes: 3, count: 4).megabytes(of: 1..<3) == 1.5)
+        #expect(VectorChunks(elements: 2, count: 5).megabytes(of: 0..<1, from: 0, terms: 1) == 0)
+        #expect(VectorChunks(megabytes: 3, count: 4).megabytes(of: 1..<3, from: 0, terms: 1) == 1.5)
     }
 
     @Test func `unequal partitions travel at their own size`() throws {

@@ -2,19 +2,19 @@ import Platform
 import SwitchModel
 import Testing
 import Theory
+import Training
 
 struct GroupedAdviceTests {
     @Test func `slow links between groups change the advised exchange`() throws {
         let links = try NetworkLinks(
             TextLines("group 0-3\ngroup 4-7\nwithin 50us 10Gbps\nbetween 50us 1Gbps", name: ""))
-        var advice = NetworkAdvice(parameters: 25_000_000, computeSeconds: 1.5, codecSecondsPerMegabyte: 0)
+        var advisor = Advisor(
+            NetworkAdvice(parameters: 25_000_000, computeSeconds: 1.5, codecSecondsPerMegabyte: 0), seed: 1)
+        advisor.algorithms = try Algorithm.list(parsing: "gradient-aggregation,local-sgd")
         func advised(over cost: NetworkCost) throws -> (exchange: String, seconds: Double) {
-            let all = try Candidate.all(workers: 8, over: cost).filter {
-                [.none, .rareAverages].contains($0.relaxation)
-            }
-            let prices = try all.map { try advice.price($0, workers: 8, over: cost) }
-            let choice = NetworkAdvice.choice(prices.map(\.secondsPerGradient))
-            return (all[choice].exchange, prices[choice].seconds)
+            let rows = try advisor.rows(workers: 8, over: cost).rows
+            let choice = rows[NetworkAdvice.choice(rows.map(\.price.secondsPerGradient))]
+            return (choice.candidate.exchange, choice.price.seconds)
         }
         let uniform = try advised(over: NetworkCost(links).between(0, 1))
         #expect(uniform.exchange == "ring-allreduce")

@@ -7,5 +7,5 @@ import BenchSupport
 @main struct Rates: Benchmark {
     static let configuration = CommandConfiguration(
         commandName: "bench-rates", abstract: "Rates of convergence on problems with known noise.",
-        subcommands: [Bounds.self, Advice.self])
+        subcommands: [Bounds.self])
 }

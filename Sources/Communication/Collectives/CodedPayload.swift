@@ -84,35 +84,3 @@ extension EncodedPayload {
         }
     }
 }
-
-/// The payload of an all-gather: each rank's encoded message is forwarded unchanged.
-///
-/// It reuses the second half of the ring AllReduce. Where the ring would send chunk c, this payload sends the whole
-/// message of rank c - 1 (mod N).
-struct GatheredPayload: Payload {
-    typealias Failure = any Error
-
-    let average: CompressedAverage
-    let communicator: Communicator
-
-    /// 0, because the messages are not parts of the vector.
-    var elements: Int { 0 }
-
-    /// The message slot of rank c - 1 (mod N), where c = `chunk.site` is the number of the chunk.
-    private func slot(_ chunk: Chunk) -> Int { (chunk.site == 0 ? communicator.count : chunk.site) - 1 }
-
-    func pack(_ chunk: Chunk) {}
-    func unpack(_ chunk: Chunk, as arrival: Arrival) {}
-
-    func post(_ chunk: Chunk, to peer: Int) throws -> Communicator.Posted {
-        try unsafe communicator.post(average.messages[slot(chunk)], to: peer)
-    }
-
-    func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws {
-        let codec = average.sites.codec(of: 0, count: average.elements)
-        try unsafe average.receive(by: codec, from: peer, communicator, releasing: releasing) { bytes in
-            unsafe average.messages.store(bytes, in: slot(chunk))
-            return nil
-        }
-    }
-}

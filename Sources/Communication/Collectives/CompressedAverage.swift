@@ -43,7 +43,9 @@ package final class CompressedAverage: CodedMessages {
     enum Scheme {
         case multiServer, parameterServer, ring
         /// Every rank gets all encoded messages, and adds them up itself.
-        case gathered
+        case gathered(isDoubling: Bool)
+        /// Plain sums within the groups, and `multiServer` between them.
+        case betweenGroups(Hierarchy)
         /// A plain AllReduce sums the floats of a linear codec.
         case sums(SummedAverage)
         /// A plain AllReduce sums 16-bit floats.
@@ -68,9 +70,11 @@ package final class CompressedAverage: CodedMessages {
             rank: rank, workers: workers, seed: seed, codecTime: codecTime)
     }
 
-    /// Like the initialiser above, but `exchange` may also name the all-gather or a plain AllReduce.
+    /// Like the initialiser above, but `exchange` may also name the all-gather or a plain AllReduce. An instance that
+    /// `isOnlyPriced` has no memory for residuals and messages, and gives only its `programs`.
     package init(
-        _ exchange: CompressedExchange, elements: Int, rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
+        _ exchange: CompressedExchange, elements: Int, rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime,
+        isOnlyPriced: Bool = false
     ) throws(InputError) {
         let ranks = exchange.route.ranks(workers: workers)
         precondition(workers >= 1 && elements >= 0, "\(elements) elements, \(workers) workers")
@@ -78,7 +82,7 @@ package final class CompressedAverage: CodedMessages {
         collective = exchange.route.collective
         rankCount = ranks
         // The server of a plain AllReduce contributes nothing, so it has no error to feed back.
-        let hasFeedback = exchange.hasFeedback && (exchange.sum == nil || rank < workers)
+        let hasFeedback = exchange.hasFeedback && !isOnlyPriced && (exchange.sum == nil || rank < workers)
         let maker = SchemeMaker(
             exchange: exchange, hasFeedback: hasFeedback, elements: elements, rank: rank, workers: workers, seed: seed)
         let parts = try maker.make()
@@ -87,7 +91,7 @@ package final class CompressedAverage: CodedMessages {
         // An all-gather holds one message for each worker. The other schemes hold one for each site.
         let slots = if case .gathered = parts.scheme { workers } else { parts.sites.count }
         try super.init(
-            sites: parts.sites, slots: slots, elements: elements, rank: rank, workers: workers,
+            sites: parts.sites, slots: isOnlyPriced ? 0 : slots, elements: elements, rank: rank, workers: workers,
             hasFeedback: hasFeedback, seed: seed, codecTime: codecTime)
     }
 
@@ -133,6 +137,7 @@ package final class CompressedAverage: CodedMessages {
                 try unsafe averageThroughServers(payload(vector, iteration, communicator))
             case .ring: try unsafe payload(vector, iteration, communicator).runRingSteps(0..<2 * (workers - 1))
             case .gathered: try unsafe gather(vector, iteration, communicator)
+            case .betweenGroups(let groups): try unsafe average(vector, iteration, communicator, between: groups)
             case .sums(let sums): try unsafe average(vector, iteration, communicator, by: sums)
             case .halves(let adder, let sum):
                 try unsafe average(vector, iteration, communicator, with: adder, over: sum)
@@ -216,7 +221,7 @@ package final class CompressedAverage: CodedMessages {
 
     /// The payload for this collective. The ring divides the sum by N at the end, whereas a server divides each vector
     /// as it arrives.
-    private func payload(
+    func payload(
         _ vector: FloatVector, _ iteration: Iteration, _ communicator: Communicator
     ) -> CodedPayload {
         unsafe CodedPayload(
@@ -246,8 +251,15 @@ private struct SchemeMaker {
             let isServer = rank == workers
             return (.parameterServer, try sites(.whole(weight: isServer ? 1 : workerWeight)))
         case .coded(.natural): return try natural()
-        case .allGather: return try gathered()
-        case .summed, .hierarchical: return try plainAllReduce()
+        case .allGather, .doublingAllGather: return try gathered()
+        case .summed, .hierarchical:
+            guard let groups = exchange.codedGroups else { return try plainAllReduce() }
+            // The rank takes the place of the server whose number is that of its chunk.
+            let peers = groups.peers(of: rank)
+            return (
+                .betweenGroups(groups),
+                try sites(.chunks(of: workers, sendsBack: true), as: peers.firstChunk + peers.own)
+            )
         }
     }
 
@@ -291,11 +303,13 @@ private struct SchemeMaker {
             at: .collective, found: "\(exchange.route.name) with the codec \(exchange.codec)",
             expected: """
                 a codec whose messages can be added: fp16, bf16, low-rank, count-sketch or random-k; \
-                multi-server, parameter-server and all-gather take any codec
+                multi-server, parameter-server, hierarchical and all-gather take any codec
                 """)
     }
 
-    private func gathered() throws(InputError) -> Parts { (.gathered, try sites(.whole(weight: workerWeight))) }
+    private func gathered() throws(InputError) -> Parts {
+        (.gathered(isDoubling: exchange.route == .doublingAllGather), try sites(.whole(weight: workerWeight)))
+    }
 
     private func summed(_ codec: any SummedCodec, over sum: SumCollective) throws(InputError) -> Parts {
         let shrink = exchange.hasFeedback ? try exchange.codec.shrink(count: elements) : 1
@@ -304,31 +318,12 @@ private struct SchemeMaker {
         return (.sums(average), try sites(.chunks(of: 0, sendsBack: false)))
     }
 
-    private func sites(_ layout: CompressionSites.Elements) throws(InputError) -> CompressionSites {
+    private func sites(_ layout: CompressionSites.Elements, as server: Int? = nil) throws(InputError)
+        -> CompressionSites
+    {
         try CompressionSites(
-            layout, length: elements, codec: exchange.codec, hasFeedback: hasFeedback, rank: rank, workers: workers,
+            layout, length: elements, codec: exchange.codec, hasFeedback: hasFeedback, rank: server ?? rank,
+            workers: workers,
             seed: seed)
-    }
-}
-
-// The `all-gather` average, which is also the natural average for sparse codecs: every rank gets the messages of all
-// ranks.
-//
-// Each rank encodes its whole vector once. The messages go around a ring unchanged, as in the second half of a ring
-// AllReduce. Then each rank adds the N decoded vectors in rank order, each times 1/N. So all ranks get the same bits,
-// and there is no second compression error. A rank has one site, and one message slot for each rank.
-
-extension CompressedAverage {
-    func gather(_ vector: FloatVector, _ iteration: Iteration, _ communicator: Communicator) throws {
-        let stepsPerHalf = workers - 1
-        try code(elements, communicator) { () throws(CodecError) in
-            try unsafe encode(vector, at: 0, step: iteration.step, into: rank)
-        }
-        try GatheredPayload(average: self, communicator: communicator).runRingSteps(stepsPerHalf..<2 * stepsPerHalf)
-        let codec = sites.codec(of: 0, count: elements)
-        try code(workers * elements, communicator) { () throws(CodecError) in
-            try unsafe codec.decode(messages[0], scale: share, into: vector)
-            for worker in 1..<workers { try unsafe codec.decode(messages[worker], adding: share, to: vector) }
-        }
     }
 }

@@ -9,17 +9,18 @@ package struct CompressedPrograms: RankPrograms {
         case multiServer(messageBytes: [Int])
         case ring(messageBytes: [Int])
         case parameterServer(messageBytes: Int)
-        case gathered(messageBytes: Int)
+        case gathered(messageBytes: Int, isDoubling: Bool)
+        case betweenGroups(Hierarchy, messageBytes: [Int])
         /// Plain AllReduces in a row. Each entry of `counts` is the vector length of one AllReduce. The codec runs
         /// before each AllReduce and after the last one.
         case sums(counts: [Int], bytesPerElement: Int, SumCollective)
     }
 
     private let scheme: Scheme
-    /// The sends and receives. `operation` inserts the coding times, except with `sums`, where they are included here.
+    /// The sends and receives. `operation` inserts the coding times, except with `sums` and groups, which include them here.
     private let messages: any RankPrograms
     /// Measured message sizes, which take precedence over those in `scheme`.
-    private var sizes = MessageSizes()
+    private let sizes: MessageSizes
     private let workers: Int
     private let elements: Int
     private let isPush: Bool
@@ -33,7 +34,8 @@ package struct CompressedPrograms: RankPrograms {
     /// - `codecSecondsPerMegabyte`: the time to encode or decode a megabyte of floats once.
     /// - `factors`: each rank's slowdown in encoding and decoding. Ranks beyond the list have the factor 1.
     init(
-        _ scheme: Scheme, workers: Int, elements: Int, isPush: Bool, codecSecondsPerMegabyte: Double, factors: [Double]
+        _ scheme: Scheme, workers: Int, elements: Int, isPush: Bool, codecSecondsPerMegabyte: Double, factors: [Double],
+        sizes: MessageSizes
     ) {
         func pattern(_ pattern: Pattern, _ bytes: [Int]) -> PatternPrograms {
             PatternPrograms(pattern, workers: workers, chunks: VectorChunks(byteCounts: bytes))
@@ -42,7 +44,23 @@ package struct CompressedPrograms: RankPrograms {
         case .multiServer(let bytes): messages = pattern(.multiServer, bytes)
         case .ring(let bytes): messages = pattern(.ringAllReduce, bytes)
         case .parameterServer(let bytes): messages = pattern(.parameterServer, [bytes])
-        case .gathered(let bytes): messages = pattern(.allGather, Array(repeating: bytes, count: workers))
+        case .gathered(let bytes, _): messages = pattern(.allGather, Array(repeating: bytes, count: workers))
+        case .betweenGroups(let hierarchy, let bytes):
+            let between = PeerPrograms(hierarchy) { ranks, first in
+                let chunks = first..<first + ranks.count
+                return CompressedPrograms(
+                    .multiServer(messageBytes: Array(bytes[chunks])), workers: ranks.count,
+                    elements: elements * chunks.upperBound / workers - elements * first / workers, isPush: false,
+                    codecSecondsPerMegabyte: codecSecondsPerMegabyte,
+                    factors: ranks.map { $0 < factors.count ? factors[$0] : 1 }, sizes: sizes.of(chunks, among: workers)
+                )
+            }
+            let floats = VectorChunks(elements: elements, count: workers)
+            let (first, last) = hierarchy.roundsWithinGroups
+            let stages: [any RankPrograms] = [
+                hierarchy.programs(floats, rounds: first), between, hierarchy.programs(floats, rounds: last),
+            ]
+            messages = IterationPrograms(stages, workers: workers) { _, _ in 0 }
         case .sums(let counts, let elementBytes, let sum):
             let vectorSeconds = codecSecondsPerMegabyte * Double(4 * elements) / 1e6
             let coding = CodingPrograms(
@@ -60,48 +78,63 @@ package struct CompressedPrograms: RankPrograms {
         self.workers = workers
         self.elements = elements
         self.isPush = isPush
+        self.sizes = sizes
         slowdowns = factors
         codecTime = .perMegabyte(seconds: codecSecondsPerMegabyte)
     }
 
     package var rankCount: Int { messages.rankCount }
 
-    /// The same operations, in which each message has the size that was measured for it.
-    package func sending(_ sizes: MessageSizes) -> any RankPrograms {
-        var programs = self
-        programs.sizes = sizes
-        return programs
-    }
-
-    /// The seconds of one average, computed by a formula. The result is exact if all chunks are equally long, and
-    /// approximate if they differ by one float.
-    ///
-    /// Returns nil if the ranks differ in speed or do not finish together, for groups, and with `isPush`.
-    package func closedForm(over cost: NetworkCost) -> Double? {
-        guard !isPush, Set(slowdowns).count <= 1 else { return nil }
+    /// Exact if all chunks are equally long, and approximate if they differ by one float. Nil if the ranks differ in speed,
+    /// for groups, for measured sizes, and with `isPush`.
+    package func formula(over cost: NetworkCost) -> ExchangePrice? {
+        guard cost.links == nil, !isPush, sizes.isEmpty, Set(slowdowns).count <= 1 else { return nil }
         let n = Double(workers)
         let slowdown = slowdowns.first ?? 1
         let vectorSeconds = slowdown * codecTime.seconds(floats: elements)!
-        func seconds(_ pattern: Pattern, _ bytes: Int) -> Double {
-            pattern.closedForm(workers: workers, megabytes: Double(bytes) / 1e6, over: cost).seconds
+        func plain(_ pattern: Pattern, _ bytes: Double) -> ExchangePrice {
+            PatternPrograms(pattern, workers: workers, megabytes: bytes / 1e6).formula(over: cost)!
         }
-        func chunked(_ bytes: [Int]) -> CodedChunks {
-            CodedChunks(n: n, coding: vectorSeconds / n, bytes: Double(bytes.reduce(0, +)) / n, cost: cost)
+        /// Plain exchanges in a row, and `codings` passes over the vector.
+        func sum(_ parts: [ExchangePrice], codings: Double) -> ExchangePrice {
+            ExchangePrice(
+                seconds: parts.reduce(codings * vectorSeconds) { $0 + $1.seconds },
+                megabytes: parts.reduce(0) { $0 + $1.megabytes }, isExact: parts.allSatisfy(\.isExact))
         }
-        return switch scheme {
-        case .multiServer(let bytes): chunked(bytes).multiServer
-        case .ring(let bytes): chunked(bytes).ring
-        case .parameterServer: nil
-        case .gathered(let bytes):
-            // A rank encodes one vector and decodes N.
-            (1 + n) * vectorSeconds + seconds(.allGather, bytes.multipliedReportingOverflow(by: workers).partialValue)
-        case .sums(let counts, let elementBytes, let sum):
-            sum.pattern.flatMap { pattern -> Double? in
-                guard pattern.isEven(workers: workers) else { return nil }
-                return counts.reduce(vectorSeconds) { $0 + vectorSeconds + seconds(pattern, elementBytes * $1) }
+        func chunked(_ bytes: [Int], _ seconds: (CodedChunks) -> Double) -> ExchangePrice {
+            let total = Double(bytes.reduce(0, +))
+            let chunks = CodedChunks(n: n, coding: vectorSeconds / n, bytes: total / n, cost: cost)
+            return ExchangePrice(seconds: seconds(chunks), megabytes: 2 * (n - 1) * total / 1e6)
+        }
+        switch scheme {
+        case .multiServer(let bytes): return chunked(bytes, \.multiServer)
+        case .ring(let bytes): return chunked(bytes, \.ring)
+        case .parameterServer(let bytes): return sum([plain(.parameterServer, Double(bytes))], codings: 0)
+        case .gathered(let bytes, let isDoubling):
+            // A rank encodes one vector, receives N - 1 messages and decodes N.
+            let megabytes = (n - 1) * Double(bytes) / 1e6
+            let rounds = Double(isDoubling ? doublingRounds : workers - 1)
+            let seconds = rounds * cost.latencySeconds + megabytes * cost.secondsPerMegabyte
+            return ExchangePrice(seconds: (1 + n) * vectorSeconds + seconds, megabytes: n * megabytes)
+        case .sums(let counts, let elementBytes, let collective):
+            let parts = counts.compactMap {
+                collective.programs(elements: $0, bytesPerElement: elementBytes, workers: workers).formula(over: cost)
             }
+            return parts.isEmpty ? nil : sum(parts, codings: Double(counts.count + 1))
+        case .betweenGroups(let hierarchy, let bytes):
+            let groups = Double(hierarchy.groups.count)
+            let size = n / groups
+            let total = Double(bytes.reduce(0, +))
+            let floats = Double(4 * elements) / 1e6
+            let between = CodedChunks(n: groups, coding: vectorSeconds / n, bytes: total / n, cost: cost).multiServer
+            return ExchangePrice(
+                seconds: between + 2 * (size - 1) * (cost.latencySeconds + floats / size * cost.secondsPerMegabyte),
+                megabytes: 2 * groups * (size - 1) * floats + 2 * (groups - 1) * total / 1e6)
         }
     }
+
+    /// ceil(log2 N).
+    private var doublingRounds: Int { Int.bitWidth - (workers - 1).leadingZeroBitCount }
 
     /// Formulas for the time of an average, if N ranks run in lockstep and all chunks are equally long.
     private struct CodedChunks {
@@ -147,27 +180,14 @@ package struct CompressedPrograms: RankPrograms {
         }
     }
 
-    /// The megabytes that all ranks together send in one average.
-    package var megabytes: Double {
-        let n = Double(workers)
-        let halves: Double = isPush ? 1 : 2
-        return switch scheme {
-        case .multiServer(let bytes), .ring(let bytes): halves * (n - 1) * Double(bytes.reduce(0, +)) / 1e6
-        case .parameterServer(let bytes): halves * n * Double(bytes) / 1e6
-        case .gathered(let bytes): n * (n - 1) * Double(bytes) / 1e6
-        case .sums(let counts, let bytes, let sum):
-            (sum.pattern ?? .ringAllReduce).vectorCount(workers: workers) * Double(bytes * counts.reduce(0, +)) / 1e6
-        }
-    }
-
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
         var steps = Steps(index: step)
         return switch scheme {
         case .multiServer: sendToServers(rank, &steps) ?? (isPush ? nil : receiveFromServers(rank, &steps))
         case .parameterServer: throughServer(rank, &steps)
         case .ring: ring(rank, &steps)
-        case .gathered: gathered(rank, &steps)
-        case .sums: messages.operation(of: rank, at: step)
+        case .gathered(let bytes, let isDoubling): gathered(rank, &steps, bytes: bytes, isDoubling: isDoubling)
+        case .sums, .betweenGroups: messages.operation(of: rank, at: step)
         }
     }
 
@@ -208,7 +228,7 @@ package struct CompressedPrograms: RankPrograms {
             let encoder = round < workers ? rank : left(by: round + 1)
             return sizes[rank: encoder, site: left(by: round)]
         case .gathered: return sizes[rank: left(by: round), site: 0]
-        case .sums: return nil
+        case .sums, .betweenGroups: return nil
         }
     }
 
@@ -294,10 +314,18 @@ package struct CompressedPrograms: RankPrograms {
         }
     }
 
-    /// `all-gather`. The rank encodes its vector, sends and receives N - 1 times, and decodes N vectors.
-    private func gathered(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
+    /// `all-gather`. The rank encodes its vector, sends and receives in each round, and decodes N vectors.
+    private func gathered(_ rank: Int, _ steps: inout Steps, bytes: Int, isDoubling: Bool) -> RankOperation? {
         if steps.isAmong(1) { return code(elements, rank) }
-        if steps.isAmong(2 * (workers - 1)) { return message(rank, steps.index) }
+        if steps.isAmong(2 * (isDoubling ? doublingRounds : workers - 1)) {
+            guard isDoubling else { return message(rank, steps.index) }
+            let held = 1 << (steps.index / 2)
+            guard steps.index.isMultiple(of: 2) else { return .receive(from: (rank + workers - held) % workers) }
+            let count = min(held, workers - held)
+            let origins = (0..<count).lazy.map { (rank + workers - $0) % workers }
+            let sent = sizes.isEmpty ? count * bytes : origins.reduce(0) { $0 + (sizes[rank: $1, site: 0] ?? bytes) }
+            return .send(to: (rank + held) % workers, megabytes: Double(sent) / 1e6)
+        }
         return steps.isAmong(1) ? code(workers * elements, rank) : nil
     }
 
@@ -320,8 +348,10 @@ extension CompressedAverage {
     /// - `factors`: each worker's slowdown in encoding and decoding.
     /// - `isTypical`: until real message lengths are known, assume those for normally distributed numbers instead of
     ///   the worst case.
+    /// - `sizes`: the measured size of each message, which replaces both.
     package func programs(
-        isPush: Bool = false, codecSecondsPerMegabyte: Double? = nil, factors: [Double] = [], isTypical: Bool = false
+        isPush: Bool = false, codecSecondsPerMegabyte: Double? = nil, factors: [Double] = [], isTypical: Bool = false,
+        sizes: MessageSizes = MessageSizes()
     ) -> CompressedPrograms {
         precondition(!isPush || collective.hasServers, "\(collective.rawValue) has no servers")
         let floatsPerMegabyte = 250_000
@@ -329,7 +359,7 @@ extension CompressedAverage {
             codecSecondsPerMegabyte ?? codecTime.seconds(floats: floatsPerMegabyte) ?? measuredSecondsPerMegabyte
         return CompressedPrograms(
             schemeWithSizes(isTypical: isTypical), workers: workers, elements: elements, isPush: isPush,
-            codecSecondsPerMegabyte: seconds, factors: factors)
+            codecSecondsPerMegabyte: seconds, factors: factors, sizes: sizes)
     }
 
     /// The seconds that this rank took to encode or decode a megabyte of floats; 0 if it has not coded anything yet.
@@ -351,7 +381,8 @@ extension CompressedAverage {
         case .multiServer: .multiServer(messageBytes: (0..<workers).map(messageBytes))
         case .ring: .ring(messageBytes: (0..<workers).map(messageBytes))
         case .parameterServer: .parameterServer(messageBytes: messageBytes(of: 0))
-        case .gathered: .gathered(messageBytes: messageBytes(of: 0))
+        case .gathered(let isDoubling): .gathered(messageBytes: messageBytes(of: 0), isDoubling: isDoubling)
+        case .betweenGroups(let groups): .betweenGroups(groups, messageBytes: (0..<workers).map(messageBytes))
         case .sums(let sums): .sums(counts: sums.rounds.map(\.count), bytesPerElement: 4, sums.collective)
         case .halves(_, let sum): .sums(counts: [elements], bytesPerElement: 2, sum)
         }

@@ -14,8 +14,8 @@ extension Communicator {
 }
 
 extension ExactPayload {
-    func runRounds(of hierarchy: Hierarchy) throws(FabricError) {
-        for index in 0..<hierarchy.rounds {
+    func runRounds(of hierarchy: Hierarchy, in rounds: Range<Int>? = nil) throws(FabricError) {
+        for index in rounds ?? 0..<hierarchy.rounds {
             let round = hierarchy.round(index, of: communicator.rank)
             let posted = try post(Chunk(range: elements(ofChunks: round.sent), site: 0), to: round.target)
             try receive(

@@ -34,11 +34,13 @@ package enum SumCollective: Sendable {
         }
     }
 
-    /// The messages for a vector of `elements` numbers. `direct` sends none, and counts as a ring.
+    /// The messages for a vector of `elements` numbers.
     package func programs(elements: Int, bytesPerElement: Int = 4, workers: Int) -> any RankPrograms {
-        func chunks(_ count: Int) -> VectorChunks {
-            VectorChunks(elements: elements, bytesPerElement: bytesPerElement, count: count)
-        }
+        programs(workers: workers) { VectorChunks(elements: elements, bytesPerElement: bytesPerElement, count: $0) }
+    }
+
+    /// The messages for a vector that `chunks` cuts into a given number of parts. `direct` counts as a ring.
+    func programs(workers: Int, chunks: (_ count: Int) -> VectorChunks) -> any RankPrograms {
         if case .hierarchical(let hierarchy) = self { return hierarchy.programs(chunks(workers)) }
         let pattern = pattern ?? .ringAllReduce
         return PatternPrograms(pattern, workers: workers, chunks: chunks(pattern.chunks(workers: workers)))

@@ -79,6 +79,18 @@ public struct Hierarchy: Sendable {
     /// The number of rounds. In each of them, every worker sends one message and receives one.
     public var rounds: Int { 2 * (groups[0].count - 1) + 2 * (groups.count - 1) }
 
+    /// The rounds of the first and of the last phase, which stay within the groups.
+    package var roundsWithinGroups: (first: Range<Int>, last: Range<Int>) {
+        (0..<groups[0].count - 1, rounds - (groups[0].count - 1)..<rounds)
+    }
+
+    /// The workers that sum the same part of the vector as `rank`, one from each group. `own` is its index among them.
+    /// The part has a chunk for each of them, beginning with `firstChunk`.
+    package func peers(of rank: Int) -> (ranks: [Int], own: Int, firstChunk: Int) {
+        let (group, member) = positions[rank]
+        return (groups.map { $0[member] }, group, (member + 1) % groups[0].count * groups.count)
+    }
+
     /// What one worker does in one round. The vector has N chunks, and `sent` and `received` are ranges of them.
     package struct Round: Sendable {
         package let target: Int
@@ -117,10 +129,10 @@ public struct Hierarchy: Sendable {
             source: groups[group][(member + k - 1) % k], received: received..<received + g, adds: isReduceScatter)
     }
 
-    /// The programs for a vector in N chunks.
-    package func programs(_ chunks: VectorChunks) -> some RankPrograms {
+    /// The programs for a vector in N chunks. By default, they have all rounds.
+    package func programs(_ chunks: VectorChunks, rounds some: Range<Int>? = nil) -> some RankPrograms {
         precondition(chunks.count == workers, "\(chunks.count) chunks for \(workers) workers")
-        return HierarchyPrograms(hierarchy: self, chunks: chunks)
+        return HierarchyPrograms(hierarchy: self, chunks: chunks, rounds: some ?? 0..<rounds)
     }
 
     /// The total time for a vector of `megabytes` in equal chunks, computed by a formula.
@@ -149,13 +161,25 @@ public struct Hierarchy: Sendable {
 private struct HierarchyPrograms: RankPrograms {
     let hierarchy: Hierarchy
     let chunks: VectorChunks
+    let rounds: Range<Int>
 
     var rankCount: Int { hierarchy.workers }
 
     func operation(of rank: Int, at step: Int) -> RankOperation? {
-        guard step / 2 < hierarchy.rounds else { return nil }
-        let round = hierarchy.round(step / 2, of: rank)
-        return step.isMultiple(of: 2)
-            ? .send(to: round.target, megabytes: chunks.megabytes(of: round.sent)) : .receive(from: round.source)
+        guard step / 2 < rounds.count else { return nil }
+        let index = rounds.lowerBound + step / 2
+        let round = hierarchy.round(index, of: rank)
+        guard step.isMultiple(of: 2) else { return .receive(from: round.source) }
+        // The sum gains a worker in each round of the first phase, and then a group.
+        let size = hierarchy.groups[0].count
+        let terms = index < size ? index + 1 : min(rankCount, size * (index - size + 2))
+        return .send(to: round.target, megabytes: chunks.megabytes(of: round.sent, from: rank, terms: terms))
+    }
+
+    func formula(over cost: NetworkCost) -> ExchangePrice? {
+        guard rounds.count == hierarchy.rounds, let form = hierarchy.closedForm(megabytes: chunks.megabytes, over: cost)
+        else { return nil }
+        return ExchangePrice(
+            seconds: form.seconds, megabytes: 2 * Double(rankCount - 1) * chunks.megabytes, isExact: !chunks.areLists)
     }
 }

@@ -46,8 +46,10 @@ package struct IterationPrograms: RankPrograms {
             index += 1
         }
         let beginsWithComputation = index < shares.count
-        guard beginsWithComputation else { return exchanges[index].operation(of: rank, at: offset) }
-        if offset > 0 { return exchanges[index].operation(of: rank, at: offset - 1) }
+        guard beginsWithComputation else {
+            return exchanges[index].operation(of: rank, at: offset, iteration: iteration)
+        }
+        if offset > 0 { return exchanges[index].operation(of: rank, at: offset - 1, iteration: iteration) }
         return .compute(seconds: rank < workers ? shares[index] * computeSeconds(rank, iteration) : 0)
     }
 

@@ -72,16 +72,32 @@ package struct PatternPrograms: RankPrograms {
         }
     }
 
+    package func formula(over cost: NetworkCost) -> ExchangePrice? {
+        guard cost.links == nil else { return nil }
+        let seconds = pattern.closedForm(workers: workers, megabytes: vectorMegabytes, over: cost).seconds
+        // If ranks end at different times, exchanges overlap. None ends before all have begun it, so they save at most half.
+        let isEven = pattern.isEven(workers: workers)
+        return ExchangePrice(
+            seconds: isEven ? seconds : seconds / 2, megabytes: pattern.vectorCount(workers: workers) * vectorMegabytes,
+            isExact: isEven && !chunks.areLists)
+    }
+
     private var vectorMegabytes: Double { chunks.megabytes }
+
+    /// Sends `length` chunks of the sum of `terms` vectors. By default, that is the sum of all.
+    private func send(from rank: Int, to peer: Int, chunk: Int = 0, length: Int = 1, terms: Int? = nil) -> RankOperation
+    {
+        .send(to: peer, megabytes: chunks.megabytes(of: chunk..<chunk + length, from: rank, terms: terms ?? workers))
+    }
 
     /// The server is rank N.
     private func parameterServer(_ rank: Int, _ step: Int) -> RankOperation? {
         if rank == workers {
             if step < workers { return .receive(from: step) }
-            return step < 2 * workers ? .send(to: step - workers, megabytes: vectorMegabytes) : nil
+            return step < 2 * workers ? send(from: rank, to: step - workers) : nil
         }
         return switch step {
-        case 0: .send(to: workers, megabytes: vectorMegabytes)
+        case 0: send(from: rank, to: workers, terms: 1)
         case 1: .receive(from: workers)
         default: nil
         }
@@ -93,7 +109,7 @@ package struct PatternPrograms: RankPrograms {
         guard round < rounds.upperBound else { return nil }
         if !step.isMultiple(of: 2) { return .receive(from: left(of: rank, by: 1)) }
         let chunk = left(of: rank, by: round % workers)
-        return .send(to: right(of: rank, by: 1), megabytes: chunks.megabytes(of: chunk))
+        return send(from: rank, to: right(of: rank, by: 1), chunk: chunk, terms: min(workers, round + 1))
     }
 
     /// In the first lap, each rank passes a partial sum to the right, beginning with rank 0. Rank N - 1 completes the
@@ -101,14 +117,13 @@ package struct PatternPrograms: RankPrograms {
     private func unpartitionedRing(_ rank: Int, _ step: Int) -> RankOperation? {
         guard workers > 1 else { return nil }
         let last = workers - 1
-        let send = RankOperation.send(to: right(of: rank, by: 1), megabytes: vectorMegabytes)
         let receive = RankOperation.receive(from: left(of: rank, by: 1))
         if rank != 0 && step == 0 { return receive }
         let stepsSinceFirstSend = rank == 0 ? step : step - 1
         return switch stepsSinceFirstSend {
-        case 0: send
+        case 0: send(from: rank, to: right(of: rank, by: 1), terms: rank + 1)
         case 1: rank == last ? nil : receive
-        case 2: rank < last - 1 ? send : nil
+        case 2: rank < last - 1 ? send(from: rank, to: rank + 1) : nil
         default: nil
         }
     }
@@ -132,7 +147,7 @@ package struct PatternPrograms: RankPrograms {
         if stepInHalf.isMultiple(of: 2) { return .awaitSendPort }
         let k = stepInHalf / 2 + 1
         let peer = isPaired ? rank ^ k : right(of: rank, by: k)
-        return .send(to: peer, megabytes: chunks.megabytes(of: isFirstHalf ? peer : rank))
+        return isFirstHalf ? send(from: rank, to: peer, chunk: peer, terms: 1) : send(from: rank, to: peer, chunk: rank)
     }
 
     /// A rank receives from its children, sends to its parent, and then joins the broadcast.
@@ -140,8 +155,9 @@ package struct PatternPrograms: RankPrograms {
         let children = childCount(of: rank)
         if step < children { return .receive(from: rank + (1 << step)) }
         if rank == 0 { return broadcast(rank, step - children) }
-        return step == children
-            ? .send(to: parent(of: rank), megabytes: vectorMegabytes) : broadcast(rank, step - children - 1)
+        guard step == children else { return broadcast(rank, step - children - 1) }
+        let subtree = min(1 << children, workers - rank)
+        return send(from: rank + subtree - 1, to: parent(of: rank), terms: subtree)
     }
 
     /// A rank receives from its parent, and then sends to its children, the highest first.
@@ -149,7 +165,7 @@ package struct PatternPrograms: RankPrograms {
         if rank != 0, step == 0 { return .receive(from: parent(of: rank)) }
         let sendsSoFar = rank == 0 ? step : step - 1
         let child = childCount(of: rank) - 1 - sendsSoFar
-        return child < 0 ? nil : .send(to: rank + (1 << child), megabytes: vectorMegabytes)
+        return child < 0 ? nil : send(from: rank, to: rank + (1 << child))
     }
 
     /// The parent in the binomial tree: the rank with its lowest set bit cleared.
@@ -170,14 +186,14 @@ package struct PatternPrograms: RankPrograms {
         guard rank < 2 * extraRanks else { return exchange(rank - extraRanks, step, extraRanks: extraRanks) }
         if rank.isMultiple(of: 2) {
             return switch step {
-            case 0: .send(to: rank + 1, megabytes: vectorMegabytes)
+            case 0: send(from: rank, to: rank + 1, terms: 1)
             case 1: .receive(from: rank + 1)
             default: nil
             }
         }
         if step == 0 { return .receive(from: rank - 1) }
         let exchangeSteps = 2 * workers.floorLog2
-        if step == exchangeSteps + 1 { return .send(to: rank - 1, megabytes: vectorMegabytes) }
+        if step == exchangeSteps + 1 { return send(from: rank, to: rank - 1) }
         return exchange(rank / 2, step - 1, extraRanks: extraRanks)
     }
 
@@ -186,8 +202,12 @@ package struct PatternPrograms: RankPrograms {
         guard step / 2 < workers.floorLog2 else { return nil }
         let peerPosition = position ^ (1 << (step / 2))
         // The first `extraRanks` positions belong to the odd ranks that have taken over a neighbour's vector.
-        let peer = peerPosition < extraRanks ? 2 * peerPosition + 1 : peerPosition + extraRanks
-        return step.isMultiple(of: 2) ? .send(to: peer, megabytes: vectorMegabytes) : .receive(from: peer)
+        func rank(at position: Int) -> Int { position < extraRanks ? 2 * position + 1 : position + extraRanks }
+        guard step.isMultiple(of: 2) else { return .receive(from: rank(at: peerPosition)) }
+        // The sum so far has the ranks of an aligned block of positions.
+        let block = 1 << (step / 2)
+        let last = rank(at: position | (block - 1))
+        return send(from: last, to: rank(at: peerPosition), terms: last - rank(at: (position & -block) - 1))
     }
 
     /// In halving round k = 1, 2, ..., a rank keeps the m = ceil(N / 2^k) chunks that start at its own number, and
@@ -211,7 +231,8 @@ package struct PatternPrograms: RankPrograms {
         let target = isHalving ? rightPeer : leftPeer
         let chunkOwner = isHalving ? target : rank
         let firstChunk = isPaired ? chunkOwner & ~(kept - 1) : chunkOwner
-        return .send(to: target, megabytes: chunks.megabytes(from: firstChunk, length: sentChunks))
+        let terms = isHalving ? 1 << (round - 1) : workers
+        return send(from: rank, to: target, chunk: firstChunk, length: sentChunks, terms: terms)
     }
 
     private func ringExchange(_ rank: Int, _ step: Int) -> RankOperation? {
@@ -265,56 +286,5 @@ package struct PatternPull: RankPrograms {
         let firstHalfSteps =
             if whole.pattern == .multiServer { 3 * (workers - 1) } else if rank == workers { workers } else { 1 }
         return whole.operation(of: rank, at: firstHalfSteps + step)
-    }
-}
-
-/// The sizes of a vector's consecutive chunks, in megabytes of 10^6 bytes.
-package struct VectorChunks: Sendable {
-    /// Number of chunks.
-    let count: Int
-    /// The size of all chunks together.
-    package let megabytes: Double
-    /// Where each chunk begins and where the last ends, in bytes; nil for equal chunks.
-    private let byteOffsets: [Int]?
-
-    /// `count` equal chunks of a vector of `megabytes`, as the closed forms assume.
-    package init(megabytes: Double, count: Int) {
-        precondition(count >= 1, "\(count) chunks")
-        self.count = count
-        self.megabytes = megabytes
-        byteOffsets = nil
-    }
-
-    /// Chunks of the given sizes.
-    package init(byteCounts: [Int]) {
-        count = byteCounts.count
-        var offsets = [0]
-        for byteCount in byteCounts { offsets.append(offsets[offsets.count - 1] + byteCount) }
-        byteOffsets = offsets
-        megabytes = Double(offsets[count]) / 1e6
-    }
-
-    /// Chunks of a vector as collectives divide it: chunk r has the elements
-    /// `elements * r / count ..< elements * (r + 1) / count`.
-    package init(elements: Int, bytesPerElement: Int = 4, count: Int) {
-        func start(of chunk: Int) -> Int { elements * chunk / count }
-        self.init(byteCounts: (0..<count).map { (start(of: $0 + 1) - start(of: $0)) * bytesPerElement })
-    }
-
-    /// The size of one chunk.
-    package func megabytes(of index: Int) -> Double { megabytes(of: index..<index + 1) }
-
-    /// The size of neighbouring chunks that are sent as one message.
-    package func megabytes(of range: Range<Int>) -> Double {
-        guard let byteOffsets else { return megabytes * Double(range.count) / Double(count) }
-        return Double(byteOffsets[range.upperBound] - byteOffsets[range.lowerBound]) / 1e6
-    }
-
-    /// The size of one message with `length` chunks, starting at chunk `start` and wrapping around after the last
-    /// chunk.
-    func megabytes(from start: Int, length: Int) -> Double {
-        let end = start + length
-        if byteOffsets == nil || end <= count { return megabytes(of: start..<end) }
-        return megabytes(of: start..<count) + megabytes(of: 0..<end - count)
     }
 }

@@ -34,10 +34,34 @@ package protocol RankPrograms: Sendable {
     /// Whether the `compute` at this step has been running in the background since the rank's previous computation
     /// ended. The rank then waits only for its remaining time. Default: false.
     func continuesComputation(of rank: Int, at step: Int) -> Bool
+
+    /// The operation in one of several iterations, whose messages may differ in size. Default: the same in all.
+    func operation(of rank: Int, at step: Int, iteration: Int) -> RankOperation?
+
+    /// The price by a formula, if all ranks are equally fast. Default: nil, for which only a simulation can tell.
+    func formula(over cost: NetworkCost) -> ExchangePrice?
+}
+
+/// The time that one of many exchanges in a row takes, and the megabytes that all ranks send in it.
+package struct ExchangePrice: Sendable {
+    package let seconds, megabytes: Double
+    /// If false, `seconds` is only a lower bound.
+    package let isExact: Bool
+
+    package init(seconds: Double, megabytes: Double, isExact: Bool = true) {
+        self.seconds = seconds
+        self.megabytes = megabytes
+        self.isExact = isExact
+    }
 }
 
 extension RankPrograms {
     package func continuesComputation(of rank: Int, at step: Int) -> Bool { false }
+    package func formula(over cost: NetworkCost) -> ExchangePrice? { nil }
+
+    package func operation(of rank: Int, at step: Int, iteration: Int) -> RankOperation? {
+        operation(of: rank, at: step)
+    }
 }
 
 /// Every rank sends its vector to its targets, one after the other, and then receives from its sources. It sends a

@@ -109,6 +109,7 @@ private func shapes(_ numbers: [Int64], of count: Int) throws(InputError) -> [[I
 extension HostedPart {
     fileprivate mutating func add(_ details: relaxed_part_details) throws(InputError) {
         takesShapes = unsafe details.takes_shapes != 0
+        addsUp = unsafe details.adds_up != 0
         fingerprint = unsafe try optionalText(details.fingerprint, "fingerprint")
         if unsafe details.shown_name != nil { shownName = unsafe try Self.word(details.shown_name, "shown_name") }
         guard unsafe details.settings != nil else { return }

@@ -31,7 +31,10 @@ package final class ClockSection: OptionSection {
 
     package let latency = time(
         .latency, "Network latency, added to the transfer time of each message. Default: 50us.", networked,
-        OptionTraits(help: [.train: "Latency of the modelled network. Default: 50us."]))
+        OptionTraits(help: [
+            .train: "Latency of the modelled network. Default: 50us.",
+            .benchCollectives: "Latency of each message, or a list such as 50us,5ms. Default: 50us.",
+        ]))
 
     package let bandwidth = text(
         .bandwidth, "rate", "Bandwidth of each worker's port in the modelled network, such as 1GB/s. Default: 10Gbps.",

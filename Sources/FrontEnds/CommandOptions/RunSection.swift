@@ -171,7 +171,7 @@ package final class RunSection: OptionSection {
             rareVerbs: .training,
             help: [
                 .train: "Stop at this loss.", .staleness: "Stop at this loss, and use it as the target.",
-                .advise: "Loss to reach. Default: just above the lowest loss of synchronous SGD.",
+                .advise: "Loss to reach. Default: that of a study, near the best of one worker.",
                 .report: "Draw this loss, and compare seconds and bytes to reach it.",
             ]))
 

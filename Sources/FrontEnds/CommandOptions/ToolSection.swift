@@ -73,7 +73,8 @@ package final class ToolSection: OptionSection {
             soughtAs: ["params", "model-size"],
             help: [.generateQuadratic: "d, the number of model parameters. Default: 16."]))
     package let runs = count(
-        "runs", in: 0...100, "Number of best candidates to train on the modelled network. Default: 3.", [.advise],
+        "runs", in: 0...100, "Number of best candidates whose commands are run, to measure their times. Default: 3.",
+        [.advise],
         OptionTraits(rare: true))
 
     // For `relaxed predict` and `relaxed data info`.

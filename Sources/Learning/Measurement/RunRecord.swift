@@ -263,6 +263,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// This size does not change the recorded `secondsPerMegabyte`. `codecTime` is per megabyte of the actual
         /// model.
         public var pricedParameters: Int?
+        /// Set on a modelled clock if the workers' models differed, so that their mean was evaluated.
+        package var meanExchange: MeanExchange?
         /// The mean time of an iteration, on the run's clock.
         public var secondsPerIteration = 0.0
         /// The switch model's prediction of `secondsPerIteration`, for a run with the same number of iterations.

@@ -1,7 +1,7 @@
-internal import Collectives
+package import Collectives
 package import Compression
 package import Platform
-package import SwitchModel
+internal import SwitchModel
 package import Training
 
 /// The relaxations of synchronous SGD, from the mildest to the strongest.
@@ -38,12 +38,13 @@ package struct Candidate: Sendable, CustomStringConvertible {
         self.codec = if let codec { try CodecConfiguration(parsing: codec) } else { nil }
     }
 
-    /// All candidates for N `workers`, at least 2, the mildest relaxation first.
-    package static func all(workers: Int) throws(InputError) -> [Candidate] {
-        var all = [
-            try Candidate(.none, "gradient-aggregation", collective: "ring-allreduce"),
-            try Candidate(.none, "gradient-aggregation", collective: "halving-doubling"),
-            try Candidate(.none, "gradient-aggregation", collective: "recursive-doubling"),
+    /// All candidates for N `workers`, at least 2, the mildest relaxation first. `sum` names the fastest AllReduce.
+    package static func all(workers: Int, sum: String = "ring-allreduce") throws(InputError) -> [Candidate] {
+        let usualSums = ["ring-allreduce", "halving-doubling", "recursive-doubling"]
+        var all = try (usualSums.contains(sum) ? usualSums : [sum] + usualSums).map { name throws(InputError) in
+            try Candidate(.none, "gradient-aggregation", collective: name)
+        }
+        all += [
             try Candidate(.compression, "csgd", codec: "fp16:rounding=stochastic"),
             try Candidate(.compression, "csgd", codec: "quantize:bits=8"),
             try Candidate(.compression, "csgd", codec: "quantize:bits=4"),
@@ -59,39 +60,8 @@ package struct Candidate: Sendable, CustomStringConvertible {
         all.append(try Candidate(.asynchrony, "asgd"))
         all.append(try Candidate(.asynchrony, "asgd:servers=\(min(workers, 64))"))
         all.append(try Candidate(.asynchrony, "ad-psgd:topology=\(workers > 3 ? "ring" : "complete")"))
-        all.append(try Candidate(.rareAverages, "local-sgd:period=4"))
-        all.append(try Candidate(.rareAverages, "local-sgd:period=16"))
-        return all
-    }
-
-    /// All candidates for a network. If the network divides the workers into groups of equal size, the hierarchical
-    /// AllReduce is included, ahead of the other collectives.
-    package static func all(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
-        var all = try all(workers: workers)
-        guard hasEqualGroups(cost, workers: workers) else { return all }
-        for (index, other) in all.enumerated() where other.relaxation == .rareAverages {
-            all[index] = try Candidate(.rareAverages, other.algorithm.description, collective: Hierarchy.name)
-        }
-        return [try Candidate(.none, "gradient-aggregation", collective: Hierarchy.name)] + all
-    }
-
-    /// All candidates for a network and a model. They include the fastest collective without a codec, even if it is not
-    /// one of the usual ones. `computing` is the seconds per gradient.
-    static func all(workers: Int, over cost: NetworkCost, parameters: Int, computing: Double?) throws(InputError)
-        -> [Candidate]
-    {
-        var all = try all(workers: workers, over: cost)
-        // Nil asks for the fastest single exchange. On unequal links, steps overlap so much that another collective can
-        // be the fastest in a long run.
-        let computeTimes: [Double?] = cost.links == nil ? [nil] : [nil, computing]
-        for computeSeconds in computeTimes {
-            let name = PlainExchange.fastest(
-                workers: workers, floats: parameters, over: cost, computing: computeSeconds
-            ).name
-            let exact = all.filter { $0.relaxation == .none }
-            if exact.contains(where: { $0.collective == name }) { continue }
-            all.insert(try Candidate(.none, "gradient-aggregation", collective: name), at: exact.count)
-        }
+        all.append(try Candidate(.rareAverages, "local-sgd:period=4", collective: sum))
+        all.append(try Candidate(.rareAverages, "local-sgd:period=16", collective: sum))
         return all
     }
 
@@ -100,36 +70,20 @@ package struct Candidate: Sendable, CustomStringConvertible {
     package static func choice(among all: [Candidate], seconds: [Double]) -> Int {
         let index = NetworkAdvice.choice(seconds)
         guard all[index].relaxation == .none else { return index }
-        return PlainExchange.indexOfFastest(zip(all, seconds).map { $0.relaxation == .none ? $1 : .infinity })
-    }
-
-    /// The index of the best candidate for Adam, if the codec of the candidate `best` hampers Adam. `choose` picks
-    /// an index from times. Nil if Adam can take `best`, or if no other candidate has a finite time.
-    package static func forAdam(
-        insteadOf best: Int, among all: [Candidate], seconds: [Double], by choose: ([Double]) -> Int
-    ) -> Int? {
-        guard all[best].codec?.hampersAdam == true, seconds[best].isFinite else { return nil }
-        let others = zip(all, seconds).map { $0.codec?.hampersAdam == true ? .infinity : $1 }
-        return others.contains(where: \.isFinite) ? choose(others) : nil
-    }
-
-    private static func hasEqualGroups(_ cost: NetworkCost, workers: Int) -> Bool {
-        guard let groups = cost.links?.groups(workers: workers) else { return false }
-        return groups.count >= 2 && groups.count < workers && groups.allSatisfy { $0.count == groups[0].count }
+        return Cluster.indexOfFastest(zip(all, seconds).map { $0.relaxation == .none ? $1 : .infinity })
     }
 
     /// The candidates for workers at distant sites, which exchange models only rarely. `all` does not include them.
     /// They are DiLoCo with long periods, with and without a codec, and Streaming DiLoCo (Douillard et al. 2025). The
     /// mildest relaxation comes first.
-    package static func withLongPeriods(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
-        let collective = hasEqualGroups(cost, workers: workers) ? Hierarchy.name : nil
+    package static func withLongPeriods(sum: String = "ring-allreduce") throws(InputError) -> [Candidate] {
         var all: [Candidate] = []
         for algorithm in [32, 128, 512].map({ "diloco:period=\($0)" }) {
             let streaming = "\(algorithm),fragments=\(fragments),delay=4"
-            all.append(try Candidate(.rareAverages, algorithm, collective: collective))
+            all.append(try Candidate(.rareAverages, algorithm, collective: sum))
             all.append(try Candidate(.rareAverages, algorithm, codec: "quantize:bits=8"))
             all.append(try Candidate(.rareAverages, algorithm, codec: "quantize:bits=4"))
-            all.append(try Candidate(.rareAverages, streaming, collective: collective, leastParameters: fragments))
+            all.append(try Candidate(.rareAverages, streaming, collective: sum, leastParameters: fragments))
             all.append(try Candidate(.rareAverages, streaming, codec: "quantize:bits=4", leastParameters: fragments))
         }
         return all
@@ -155,12 +109,10 @@ package struct Candidate: Sendable, CustomStringConvertible {
 
     /// The candidates of `all` and `withLongPeriods` that run one of `algorithms`. An algorithm with settings replaces
     /// the candidates' settings. Throws if an algorithm has no candidate.
-    package static func running(
-        _ algorithms: [Algorithm], workers: Int, over cost: NetworkCost, parameters: Int = 1, computing: Double? = nil
-    ) throws(InputError) -> [Candidate] {
-        let known =
-            try all(workers: workers, over: cost, parameters: parameters, computing: computing)
-            + withLongPeriods(workers: workers, over: cost)
+    package static func running(_ algorithms: [Algorithm], workers: Int, sum: String = "ring-allreduce")
+        throws(InputError) -> [Candidate]
+    {
+        let known = try all(workers: workers, sum: sum) + withLongPeriods(sum: sum)
         var chosen: [Candidate] = []
         for candidate in known {
             for algorithm in algorithms where algorithm.name == candidate.algorithm.name {
@@ -179,12 +131,12 @@ package struct Candidate: Sendable, CustomStringConvertible {
         return chosen
     }
 
-    /// The candidate that trains with an exchange.
-    init(_ exchange: CompressedExchange) throws(InputError) {
+    /// The candidate that trains with an exchange, whose codec may be given in another form.
+    package init(_ exchange: CompressedExchange, codec: CodecConfiguration? = nil) throws(InputError) {
         relaxation = .compression
         algorithm = try Algorithm(parsing: exchange.algorithm)
-        collective = exchange.collectiveOption
-        codec = exchange.codec
+        collective = exchange.route.name
+        self.codec = codec ?? exchange.codec
     }
 
     init(_ other: Candidate, with algorithm: Algorithm) {
@@ -194,19 +146,11 @@ package struct Candidate: Sendable, CustomStringConvertible {
         codec = other.codec
     }
 
-    /// The number of steps between two exchanges, if this period is long; otherwise nil. A period is long if it exceeds
-    /// 16 steps, which is the longest period among the candidates of `all`.
-    package var longPeriod: Int? {
-        var settings = try? NamedSettings(algorithm.tree, at: "\(Setting.algorithm)")
-        guard let text = settings?.take("period"), let period = Int(text), period > 16 else { return nil }
-        return period
-    }
+    /// The number of steps between two averages; nil unless the workers make local steps.
+    package var period: Int? { algorithm.tree["period"].flatMap { Int($0.text) } }
 
-    /// The number of steps that count towards the time of a run of `updates` steps. If the candidate has a long period,
-    /// the number is rounded up to whole periods, because the workers get their average only at the end of a period.
-    func charged(_ updates: Double) -> Double {
-        longPeriod.map { (updates / Double($0)).rounded(.up) * Double($0) } ?? updates
-    }
+    /// `period`, if it exceeds 16 steps, which is the longest among the candidates of `all`.
+    package var longPeriod: Int? { period.flatMap { $0 > 16 ? $0 : nil } }
 
     /// The codec or the collective; empty if the candidate sets neither.
     package var exchange: String { codec?.description ?? collective ?? "" }
@@ -215,6 +159,7 @@ package struct Candidate: Sendable, CustomStringConvertible {
     /// Whether the messages depend on the model's layers, and so do not grow in proportion to its size.
     package var hasLayeredCodec: Bool { codec?.sampleCodec is any LayeredCodec }
     package var description: String { exchange.isEmpty ? "\(algorithm)" : "\(algorithm), \(exchange)" }
+    package var wholeDescription: String { exchange.isEmpty ? "\(algorithm)" : "\(algorithm), \(wholeExchange)" }
 
     /// The options for `relaxed train`.
     package var arguments: String {
@@ -222,17 +167,11 @@ package struct Candidate: Sendable, CustomStringConvertible {
             + (codec.map { " \(Setting.codec) \($0)" } ?? "")
     }
 
-    /// The factor on the step size of synchronous SGD with N `workers` that makes this one learn as much per gradient.
-    ///
-    /// It is 1 / N if the model is on a server (`.window`), which steps once per gradient and not once per mean of N.
-    func stepShare(workers: Int) -> Double { algorithm.facts.evaluates == .window ? 1 / Double(workers) : 1 }
-
     /// The options that control the messages between workers.
     package var exchangeOptions: ExchangeOptions {
         var options = ExchangeOptions()
         options.collective = collective
         options.codec = codec
-        options.sendsZeros = collective != nil && codec == nil
         return options
     }
 }

@@ -70,6 +70,29 @@ package struct IterationCost: Sendable, Encodable, Equatable {
         self.init(seconds: seconds, bytes: bytes * scale, gradients: forecast.gradientsTaken)
     }
 
+    /// The cost on real rows. The run's own forecast knows the lists of a plain sum. Other messages show only in a short
+    /// run.
+    init(of candidate: Candidate, on problem: any MinibatchProblem, batchSize: Int, workers: Int, clock: ClockOptions)
+        throws(InputError)
+    {
+        var options = Self.options(candidate.algorithm, clock, candidate.exchangeOptions)
+        options.batchSize = batchSize
+        options.order = .shuffled
+        options.stepSize = StepSize(nil)
+        let forecast = try TrainingRun.forecast(problem: problem, workers: workers, options: options)
+        if candidate.relaxation == .none, let seconds = forecast.seconds, let bytes = forecast.bytes {
+            self.init(seconds: seconds, bytes: bytes, gradients: forecast.gradientsTaken)
+            return
+        }
+        options.steps = max(1, min(4, 32 / workers)) * 16
+        options.evaluationsPerEpoch = 0
+        options.trainLoss = .never
+        let exchange = try Self.run(problem, workers: workers, options: options).exchange
+        self.init(
+            seconds: exchange?.secondsPerIteration ?? 0, bytes: exchange?.bytesPerIteration ?? 0,
+            gradients: forecast.gradientsTaken)
+    }
+
     private init(seconds: Double, bytes: Double, gradients: Int, staleness: Staleness? = nil) {
         self.seconds = seconds
         self.bytes = bytes
@@ -183,7 +206,7 @@ package struct IterationCost: Sendable, Encodable, Equatable {
     }
 
     private static func run(
-        _ problem: ModelSize, workers: Int, options: TrainingOptions
+        _ problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> RunRecord {
         do {
             let team = try WorkerTeam(placement: .unpinned(workers: 1))

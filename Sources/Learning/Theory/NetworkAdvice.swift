@@ -13,6 +13,8 @@ package struct NetworkAdvice {
     /// Seconds that a worker takes for one minibatch gradient, unless it is slow.
     let computeSeconds: Double
     private let codecSecondsPerMegabyte: Double?
+    /// The data and the rows of a minibatch, if the model that is trained has the size of `parameters`.
+    package var data: (problem: any MinibatchProblem, batchSize: Int)?
     /// For each codec's description, the measured time that was used last.
     private(set) var codingTimes: [String: CodingTime] = [:]
     /// All measured codec times, by the description of the codec and the number of workers.
@@ -42,7 +44,7 @@ package struct NetworkAdvice {
 
     /// The codec's seconds per megabyte of floats, as given by the caller or else measured. Measured times are rounded,
     /// so that the advice is reproducible.
-    private mutating func codingSeconds(_ codec: CodecConfiguration, workers: Int) throws(InputError) -> Double {
+    mutating func codingSeconds(_ codec: CodecConfiguration, workers: Int) throws(InputError) -> Double {
         if let codecSecondsPerMegabyte { return codecSecondsPerMegabyte }
         let name = codec.description
         let time =
@@ -64,6 +66,11 @@ package struct NetworkAdvice {
             let factor = Self.slowestFactor(straggler, workers: workers, period: period)
             return try price(candidate, workers: workers, over: cost).delayed(by: (factor - 1) * computeSeconds)
         }
+        if let data, dependsOnData(candidate) {
+            return try IterationCost(
+                of: candidate, on: data.problem, batchSize: data.batchSize, workers: workers,
+                clock: clock(for: candidate, workers: workers, over: cost, straggler: straggler))
+        }
         // Streaming DiLoCo exchanges the model in fragments, while the workers continue to compute.
         if let (plain, fragments, delay, period) = try candidate.streaming() {
             var options = TrainingOptions(candidate.algorithm)
@@ -84,6 +91,34 @@ package struct NetworkAdvice {
             exchange: candidate.exchangeOptions)
     }
 
+    /// Whether the size of the model does not tell that of the messages. Long periods send whole models in any case.
+    private func dependsOnData(_ candidate: Candidate) -> Bool {
+        guard let data, candidate.longPeriod == nil else { return false }
+        return data.problem.hasSparseGradients || candidate.hasLayeredCodec
+    }
+
+    /// The name of the fastest AllReduce without a codec.
+    func fastestSum(workers: Int, over cost: NetworkCost) throws(InputError) -> String {
+        if let data, data.problem.hasSparseGradients {
+            var options = TrainingOptions(Algorithm(GradientAggregation.self))
+            options.batchSize = data.batchSize
+            options.clock.kind = .virtual(cost)
+            let forecast = try TrainingRun.forecast(problem: data.problem, workers: workers, options: options)
+            if let chosen = forecast.chosenCollective { return chosen }
+        }
+        return try fastest(among: Exchange.all(workers: workers, over: cost), workers: workers, over: cost).exchange
+            .name
+    }
+
+    /// A codec handles fewer than 2^32 floats, so the choice for a larger model is that for a piece.
+    func fastest(among all: [Exchange], workers: Int, over cost: NetworkCost, codingSeconds: Double = 0)
+        throws(InputError) -> (exchange: Exchange, seconds: Double)
+    {
+        try Cluster(workers: workers, over: cost, computeSeconds: computeSeconds).fastest(
+            among: all, for: Workload(count: all[0].stages > 0 ? min(parameters, 1 << 30) : parameters),
+            codingSeconds: codingSeconds)
+    }
+
     /// The mean factor by which the slowest worker lengthens a period of `period` steps. The mean is taken over as many
     /// periods as fit into 2,048 steps.
     private static func slowestFactor(_ straggler: Straggler, workers: Int, period: Int) -> Double {
@@ -101,16 +136,6 @@ package struct NetworkAdvice {
         return total / Double(periods * period)
     }
 
-    /// The seconds of one isolated iteration of a synchronous candidate, from a closed form. An iteration in a long run
-    /// takes at least this long, so a candidate that is already too slow here need not be simulated.
-    private func isolatedSeconds(_ candidate: Candidate, workers: Int, over cost: NetworkCost) -> Double {
-        let pattern = candidate.collective.flatMap(Pattern.init)
-        let megabytesPerFloat = 4e-6
-        let megabytes = Double(parameters) * megabytesPerFloat
-        let exchange = pattern?.closedForm(workers: workers, megabytes: megabytes, over: cost)
-        return computeSeconds + (exchange?.seconds ?? 0)
-    }
-
     /// The networks on which a candidate takes less time per gradient than the fastest synchronous candidate.
     package enum BreakEven: Sendable, Equatable {
         case belowBytesPerSecond(Double)
@@ -122,19 +147,16 @@ package struct NetworkAdvice {
     /// coding included. For gossip, it is the latency above which it saves time.
     ///
     /// All other properties of the network come from `cost`, and all workers are equally fast. Returns nil for other
-    /// relaxations, and for networks whose links differ.
+    /// relaxations, for networks whose links differ, and for messages that depend on the data.
     package mutating func breakEven(
-        _ candidate: Candidate, among all: [Candidate], workers: Int, over cost: NetworkCost
+        _ candidate: Candidate, workers: Int, over cost: NetworkCost
     ) throws(InputError) -> BreakEven? {
-        guard cost.links == nil else { return nil }
-        let exact = all.filter { $0.relaxation == .none }
+        guard cost.links == nil, !dependsOnData(candidate) else { return nil }
         /// The candidate's seconds per gradient minus those of the fastest synchronous candidate. As a function of the
         /// latency or of the seconds per megabyte, it is piecewise linear.
         func extraSeconds(_ cost: NetworkCost) throws(InputError) -> Double {
-            var least = Double.infinity
-            for other in exact where isolatedSeconds(other, workers: workers, over: cost) < least {
-                least = min(least, try price(other, workers: workers, over: cost).seconds)
-            }
+            let least = try fastest(among: Exchange.all(workers: workers, over: cost), workers: workers, over: cost)
+                .seconds
             // A synchronous iteration uses one gradient of each worker.
             return try price(candidate, workers: workers, over: cost).secondsPerGradient - least / Double(workers)
         }
@@ -205,9 +227,6 @@ package struct NetworkAdvice {
         let fastest = seconds.min() ?? 0
         return seconds.firstIndex { $0 <= slack * fastest } ?? 0
     }
-
-    /// The index of the smallest element, the first one if several are equal.
-    package static func fastest(_ seconds: [Double]) -> Int { seconds.indices.min { seconds[$0] < seconds[$1] } ?? 0 }
 }
 
 extension Double {

@@ -117,6 +117,7 @@ class CSetting(ctypes.Structure):
 class CPartDetails(ctypes.Structure):
     _fields_ = (
         ("takes_shapes", c_int32),
+        ("adds_up", c_int32),
         ("fingerprint", c_char_p),
         ("shown_name", c_char_p),
         ("settings", POINTER(CSetting)),

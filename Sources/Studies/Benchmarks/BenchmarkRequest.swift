@@ -126,6 +126,8 @@ public struct BenchmarkRequest: Sendable {
     public var memoryLimitBytes: Int?
     /// Whether codecs are timed at many sizes by default.
     public var isExhaustive = false
+    /// Each worker's gradient, and the shapes of its tensors. It replaces `input`.
+    package var gradients: (numbers: CodecInput, shapes: [[Int]])?
     /// Whether the result's description has all rows and columns.
     public var isDetailed = false
     /// On the virtual clock, the number of events to keep in the result's timeline.

@@ -56,6 +56,9 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     /// The messages of the first iterations, if the request has asked for them.
     package var timeline: Timeline?
 
+    /// The rows of a benchmark of collectives.
+    package var collectiveRows: [CollectiveRow] = []
+
     /// The tables and their legends.
     package var tables = ""
     /// The parts of the answer and the tables that a full screen may leave out, the least important first.

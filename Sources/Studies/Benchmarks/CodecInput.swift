@@ -1,6 +1,6 @@
 // Makes the vectors that the benchmarks encode. They are random or read from a file.
 
-import Collectives
+package import Collectives
 import Compression
 import Kernels
 
@@ -95,9 +95,24 @@ package enum CodecInput: Sendable {
 }
 
 extension CodecInput {
-    /// The size of the first worker's gradient of `count` floats, as a plain list of its nonzeros.
-    package func listBytes(count: Int) throws -> Int {
-        let share = try gradient(count: count, seed: 1, rank: 0).nonzeroShare
-        return NonzerosCodec.encodedBytes(count: count, nonzeros: Int(share * Double(count)))
+    private static let mostSampledGradients = 32
+    /// Of a gradient with more nonzeros, evenly spaced elements stand for their neighbours.
+    private static let mostSampledNonzeros = 1 << 14
+
+    /// The nonzeros of the real gradients of N `workers`; nil unless their lists are shorter than the vectors.
+    package func listSample(workers: Int) throws -> ListSample? {
+        guard let count = recordedCount else { return nil }
+        let sources = Set((0..<workers).map(source)).count
+        var spacing = 0
+        var pieces: [[Range<Int>]] = []
+        for rank in 0..<min(sources, Self.mostSampledGradients) {
+            let values = try gradient(count: count, seed: 1, rank: rank).numbers
+            // An odd spacing does not keep to one column of a table.
+            if rank == 0 { spacing = (values.count { $0 != 0 } / Self.mostSampledNonzeros) | 1 }
+            let nonzeros = stride(from: 0, to: count, by: spacing).filter { values[$0] != 0 }
+            pieces.append(nonzeros.map { $0..<min(count, $0 + spacing) })
+            if rank == 0, !ListSample(count: count, pieces: pieces, population: 1).hasShorterLists { return nil }
+        }
+        return ListSample(count: count, pieces: pieces, population: Double(sources))
     }
 }

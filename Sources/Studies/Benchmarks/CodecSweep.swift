@@ -178,7 +178,7 @@ package struct CodecSweep: Sendable {
         ]
         // Encoding and decoding decide the answer, so they get most of the time.
         let shares = [0.35, 0.25, 0.1, 0.1, 0.1, 0.1]
-        return try zip(operations, shares).map { try time($0, share: $1, rank: rank, in: lockstep) }
+        return try zip(operations, shares).map { try time($0, of: codec, share: $1, rank: rank, in: lockstep) }
     }
 
     /// Measures the time per call of one operation, which makes the calls whose indices it gets. By default, the
@@ -186,7 +186,9 @@ package struct CodecSweep: Sendable {
     ///
     /// Nothing else runs between the warm-up and the last sample. Otherwise an operation would find the caches as
     /// another one has left them: the non-temporal copy, for example, evicts the vector into which a decoder writes.
-    private func time(_ operation: (Range<Int>) throws -> Void, share: Double, rank: Int, in lockstep: Lockstep) throws
+    private func time(
+        _ operation: (Range<Int>) throws -> Void, of codec: any Codec, share: Double, rank: Int, in lockstep: Lockstep
+    ) throws
         -> [Double]
     {
         func time(calls: Range<Int>) throws -> UInt64 {
@@ -209,11 +211,15 @@ package struct CodecSweep: Sendable {
         } while nanoseconds < shortestBatchNanoseconds / 2
         var seconds: [Double] = []
         var elapsed = 0.0
+        // The time of a program's own codec leaves out our calls and copies.
+        let delegate = codec as? any DelegatingCodec
         // In `effort`, a "round" is one sample.
         for sample in 0..<(effort.rounds ?? 5_000) {
             if effort.rounds == nil && sample >= effort.leastRounds && elapsed > share * effort.seconds { break }
+            let ownBefore = delegate?.ownSeconds ?? 0
             let batchSeconds = Double(try time(calls: sample * batch..<(sample + 1) * batch)) / 1e9
-            seconds.append(batchSeconds / Double(batch))
+            let own = ((delegate?.ownSeconds ?? 0) - ownBefore) / Double(lockstep.count)
+            seconds.append((own > 0 ? own : batchSeconds) / Double(batch))
             elapsed += batchSeconds
         }
         return seconds

@@ -281,3 +281,34 @@ def test_an_exception_in_any_part_reaches_the_caller(run, part):
     assert traceback.extract_tb(caught.tb)[-1].name == "failing"
     assert [r.status for r in caught.value.runs] == ["interrupted"]
     assert run(LOGISTIC.problem())[0].status == "completed"
+
+
+class Projection:
+    """Sends a random half of the elements. All workers draw the same half."""
+
+    adds_up = unbiased = True
+
+    def encode(self, values, seed):
+        return 2 * values[self.kept(values.size, seed)]
+
+    def decode(self, message, count, seed):
+        values = np.zeros(count, np.float32)
+        values[self.kept(count, seed)] = np.frombuffer(message, np.float32)
+        return values
+
+    def kept(self, count, seed):
+        return np.random.default_rng(seed).permutation(count)[: count // 2]
+
+
+def test_the_messages_of_an_own_codec_can_add_up():
+    x = np.random.default_rng(1).normal(size=(512, 19)).astype(np.float32)
+    options = {"algorithm": "csgd", "codec": Projection(), "workers": 8, "epochs": 20}
+    options |= {"step_size": 1, "clock": "virtual", "compute": "1ms", "latency": "1ms"}
+    (chosen,) = rs.train((x, x[:, 0] > 0), **options)
+    (ring,) = rs.train((x, x[:, 0] > 0), collective="natural", **options)
+    exchange = chosen.record["exchange"]
+    assert exchange["collective"] == "recursive-doubling"
+    # Each of 8 workers sends 10 floats in each of 3 rounds.
+    assert exchange["bytesPerIteration"] == 8 * 3 * 40
+    assert chosen.loss < 0.3
+    np.testing.assert_allclose(chosen.parameters, ring.parameters, atol=1e-4)

@@ -16,19 +16,24 @@ struct FixedGradients: MinibatchProblem {
         /// A sparse table and a dense head. Each gradient has another share of the table.
         case uneven
         case layers
+        case tiny
     }
 
-    let parameterCount = 3_072
+    let parameterCount: Int
+    let hasSparseGradients: Bool
     let parameterShapes: [[Int]]
     private(set) var rowCount = 1
     private var steps = 1
     private let gradients: [[Float]]
 
     init(_ kind: Kind) {
-        parameterShapes = kind == .layers ? [[48, 40], [48], [23, 48]] : [[3_072]]
+        let count = kind == .tiny ? 128 : 3_072
+        parameterCount = count
+        hasSparseGradients = kind == .uneven
+        parameterShapes = kind == .layers ? [[48, 40], [48], [23, 48]] : [[count]]
         var stream = RandomStream(seed: 3)
         gradients = [7, 50, 200].map { (gap: Int) in
-            (0..<3_072).map { i in
+            (0..<count).map { i in
                 kind != .uneven || i >= 2_700 || i.isMultiple(of: gap) ? Float(stream.nextNormal()) : 0
             }
         }

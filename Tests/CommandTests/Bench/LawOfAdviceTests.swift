@@ -49,10 +49,12 @@ import Testing
         throws
     {
         var arguments = arguments
+        // A time for codecs would be charged for plain lists, too.
+        let options = try options(of: cluster).replacing(" --codec-time 3ms", with: "")
         // Error feedback changes how many elements pass a threshold. A note says that the time is for the first messages.
         if arguments.contains("threshold") { arguments.replace("ec-sgd", with: "csgd --allow-bias") }
         let found = try problem.secondsPerStep(
-            "\(options(of: cluster)) \(arguments)", workers: cluster.workers, steps: cluster.workers < 64 ? 32 : 16)
+            "\(options) \(arguments)", workers: cluster.workers, steps: cluster.workers < 64 ? 32 : 16)
         #expect(abs(found / seconds - 1) <= 0.05, "\(arguments): \(found) s, promised \(seconds) s")
     }
 
@@ -73,7 +75,7 @@ import Testing
         return record.rows.count { $0.arguments.contains("--codec") }
     }
 
-    @Test(arguments: clusters, FixedGradients.Kind.allCases)
+    @Test(arguments: clusters, [FixedGradients.Kind.even, .uneven, .layers])
     func `every codec of the benchmark`(cluster: Cluster, kind: FixedGradients.Kind) throws {
         let number = try 2 * #require(FixedGradients.Kind.allCases.firstIndex(of: kind)) + (cluster.hasRacks ? 1 : 0)
         let own = codecs(for: cluster, case: number, of: 6)

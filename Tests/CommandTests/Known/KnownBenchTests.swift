@@ -31,8 +31,8 @@ extension Samples {
     @Test func `the tables of codecs`() throws {
         let rows = [try codec()]
         expectLines(
-            TextTable(rows, CodecRow.outline).rendered(width: nil),
-            ["codec|ratio|encode|decode|error|bias", "sign|16.0|2.00|8.00|0.35|yes"])
+            TextTable([CodecTotal(rows)], CodecTotal.fields).rendered(width: nil),
+            ["codec|ratio|encode|decode|error|pays", "sign|16.0|2.00|8.00|0.35|12"])
         expectLines(
             TextTable(rows, CodecRow.speedFields).rendered(width: nil),
             [

@@ -329,6 +329,9 @@ typedef struct relaxed_part_details {
     /// For a codec: whether each instance first gets the call RELAXED_SHAPES. Its default collective is then
     /// all-gather.
     int32_t takes_shapes;
+    /// For a codec: whether its messages are floats, and the sum of two messages stands for the sum of their vectors. A
+    /// plain AllReduce then adds them. Their number must depend only on `count`. All ranks get the same random numbers.
+    int32_t adds_up;
     /// A text that changes whenever the part's results would change. Runs with different fingerprints are never
     /// averaged as repetitions of one experiment.
     const char *fingerprint;
@@ -385,8 +388,8 @@ enum relaxed_call_kind {
     /// Encode the `count` `values` to at most `length` `bytes`, and answer with the message's `length`. `seed`, `rank`
     /// and `number` determine random numbers. Do not change `values`.
     RELAXED_ENCODE = 1,
-    /// Decode the `length` `bytes` to `count` `values`. The answer to both calls may have the seconds that your function
-    /// took as `real`. A benchmark then reports the share of the time that the calls take.
+    /// Decode the `length` `bytes` to `count` `values`. With `adds_up`, `seed` and `number` are those of the encoding.
+    /// A benchmark times both calls from taking them to the answer, unless that has your own seconds as `real`.
     RELAXED_DECODE = 2,
     /// Write the step sizes of `count` steps to `values`, starting at step `first`. Steps are counted as for --steps.
     RELAXED_STEP_SIZES = 3,

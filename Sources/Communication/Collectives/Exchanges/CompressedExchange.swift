@@ -10,7 +10,7 @@ package struct CompressedExchange: Sendable {
     package let codec: CodecConfiguration
     package let hasFeedback: Bool
     /// The groups, which a hierarchical route requires.
-    private let hierarchy: Hierarchy?
+    let hierarchy: Hierarchy?
 
     package init(
         _ codec: CodecConfiguration, by route: ExchangeRoute, in hierarchy: Hierarchy? = nil, hasFeedback: Bool
@@ -18,17 +18,23 @@ package struct CompressedExchange: Sendable {
         self.route = route
         self.codec = codec
         self.hasFeedback = hasFeedback
-        self.hierarchy = hierarchy
+        self.hierarchy = if case .hierarchical = route { hierarchy } else { nil }
     }
 
     /// The plain AllReduce that the route names; nil for other routes.
     package var sum: SumCollective? {
         switch route {
         case .summed(let algorithm): .flat(algorithm)
-        case .hierarchical: .hierarchical(hierarchy!)
-        case .coded, .allGather: nil
+        case .hierarchical: codec.isSummable ? .hierarchical(hierarchy!) : nil
+        case .coded, .allGather, .doublingAllGather: nil
         }
     }
+
+    /// The groups, if the codec compresses only what passes between them.
+    package var codedGroups: Hierarchy? { sum == nil ? hierarchy : nil }
+
+    /// How often a worker's vector is compressed on its way into the mean: once, twice, or 3 for every hop of a ring.
+    package var stages: Int { route == .coded(.ring) ? 3 : route.collective.hasServers || codedGroups != nil ? 2 : 1 }
 
     /// Whether a plain AllReduce adds 16-bit floats.
     package var sumsHalves: Bool { sum != nil && codec.hasHalfFloats }
@@ -41,7 +47,7 @@ package struct CompressedExchange: Sendable {
     /// The value of `--collective`; nil if the route is the codec's default for every model.
     package var collectiveOption: String? {
         // The default for a layered codec depends on the model's tensors: see `usualRoute`.
-        let isUsual = route == .coded(.multiServer) && !(codec.sampleCodec is any LayeredCodec)
+        let isUsual = route == .coded(.multiServer) && !(codec.sampleCodec is any LayeredCodec) && !codec.isSummable
         return isUsual && !codec.hasLargeError(count: CodecConfiguration.typicalCount) ? nil : route.name
     }
 
@@ -89,15 +95,17 @@ extension CodecConfiguration {
 
     /// The codec for a model with tensors of these shapes, and the route that training takes by default.
     ///
+    /// On a modelled network, training takes the fastest route that gives the same mean as this one.
+    package func usualRoute(shapes: [[Int]]) throws(InputError) -> (route: ExchangeRoute, codec: CodecConfiguration) {
+        let codec = (shapes.isEmpty ? nil : try layered(shapes)) ?? self
+        let count = shapes.isEmpty ? Self.typicalCount : shapes.reduce(0) { $0 + $1.reduce(1, *) }
+        if isSummable && !hasHalfFloats { return (.coded(.natural), codec) }
+        return (codec.mayEncodeChunks(count: count) ? .coded(.multiServer) : .allGather, codec)
+    }
+
     /// Two kinds of codec encode whole vectors, and only once. Chunks would cut across the tensors of a layered codec.
     /// And a codec with a large error would drown the mean, if it compressed that again.
-    package func usualRoute(shapes: [[Int]]) throws(InputError) -> (route: ExchangeRoute, codec: CodecConfiguration) {
-        let perLayer = shapes.isEmpty ? nil : try layered(shapes)
-        let count = shapes.isEmpty ? Self.typicalCount : shapes.reduce(0) { $0 + $1.reduce(1, *) }
-        guard perLayer != nil || hasLargeError(count: count) else { return (.coded(.multiServer), self) }
-        let codec = perLayer ?? self
-        return (try codec.makeCodec(count: count) is any SummedCodec ? .coded(.natural) : .allGather, codec)
-    }
+    func mayEncodeChunks(count: Int) -> Bool { !isLayered && !hasLargeError(count: count) }
 
     /// Whether the relative squared error on vectors of `count` floats exceeds 1.
     package func hasLargeError(count: Int) -> Bool {

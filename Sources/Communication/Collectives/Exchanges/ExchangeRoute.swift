@@ -8,14 +8,20 @@ package enum ExchangeRoute: Hashable, Sendable {
     case coded(CompressedCollective)
     /// Each worker sends its message to all, whatever the codec.
     case allGather
+    /// The same in ceil(log2 N) rounds, instead of the N - 1 of a ring.
+    case doublingAllGather
     /// A plain AllReduce adds the encoded vectors: 16-bit floats, or the floats of a `SummedCodec`.
     case summed(AllReduceAlgorithm)
-    /// The same with the hierarchical AllReduce. `name` includes its settings.
+    /// The same with the hierarchical AllReduce. Any other codec compresses only what passes between the groups. `name`
+    /// includes the settings.
     case hierarchical(name: String)
 
     /// All routes but the hierarchical ones.
     package static let all =
-        CompressedCollective.allCases.map(Self.coded) + [.allGather] + AllReduceAlgorithm.allCases.map(Self.summed)
+        CompressedCollective.allCases.map(Self.coded) + gathering + AllReduceAlgorithm.allCases.map(Self.summed)
+
+    /// The routes on which every rank gets all messages. They give the same bits.
+    package static let gathering: [Self] = [.allGather, .doublingAllGather]
 
     /// Nil for an unknown name. The settings of `hierarchical` are checked once N is known.
     package init?(named name: String) {
@@ -32,6 +38,7 @@ package enum ExchangeRoute: Hashable, Sendable {
         switch self {
         case .coded(let collective): return collective.rawValue
         case .allGather: return Pattern.allGather.rawValue
+        case .doublingAllGather: return "\(Pattern.allGather.rawValue):by=doubling"
         case .hierarchical(let name): return name
         case .summed(let algorithm):
             // A `CompressedCollective` of the same name takes precedence, so this route needs a longer name.
@@ -40,7 +47,7 @@ package enum ExchangeRoute: Hashable, Sendable {
         }
     }
 
-    /// The public name of the route's kind. All routes that never encode a sum again count as `natural`.
+    /// The public name of the route's kind. All routes but the `coded` ones count as `natural`.
     package var collective: CompressedCollective {
         if case .coded(let collective) = self { collective } else { .natural }
     }
@@ -50,6 +57,7 @@ package enum ExchangeRoute: Hashable, Sendable {
     package var pattern: Pattern? {
         switch self {
         case .coded, .allGather: collective.pattern ?? .ringAllReduce
+        case .doublingAllGather: .halvingDoubling
         case .summed(let algorithm): algorithm.pattern ?? .ringAllReduce
         case .hierarchical: nil
         }

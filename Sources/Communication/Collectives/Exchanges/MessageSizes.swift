@@ -16,5 +16,16 @@ package struct MessageSizes: Sendable {
         set { bytes[Origin(rank: rank, site: site)] = newValue }
     }
 
+    /// The messages of some chunks between groups, numbered as if the groups were the ranks of a `multi-server` average.
+    /// In `self`, a group's terms have its number as their rank, and the mean of a chunk has the chunk's.
+    func of(_ chunks: Range<Int>, among workers: Int) -> MessageSizes {
+        var part = MessageSizes()
+        for (server, chunk) in chunks.enumerated() where !isEmpty {
+            for group in 0..<chunks.count { part[rank: group, site: server] = self[rank: group, site: chunk] }
+            part[rank: server, site: chunks.count] = self[rank: chunk, site: workers]
+        }
+        return part
+    }
+
     package mutating func merge(_ other: MessageSizes) { bytes.merge(other.bytes) { _, newer in newer } }
 }

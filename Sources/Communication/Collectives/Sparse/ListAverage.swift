@@ -41,7 +41,7 @@ package import Messaging
             case .multiServer, .parameterServer: try average.exchangeWithServers(payload)
             case .ring: try payload.runRingSteps(0..<2 * (average.workers - 1))
             case .gathered: try gather(step: step, over: communicator)
-            case .sums, .halves: preconditionFailure("the messages of a `ListCodec` do not add up")
+            case .sums, .halves, .betweenGroups: preconditionFailure("this exchange sums dense vectors")
             }
         }
         return result
@@ -61,7 +61,7 @@ package import Messaging
         try average.code(average.elements, communicator) { () throws(CodecError) in
             try encode(whole, step: step, into: average.rank)
         }
-        try GatheredPayload(average: average, communicator: communicator).runRingSteps(workers - 1..<2 * (workers - 1))
+        try average.gatherMessages(over: communicator)
         try average.code(workers * average.elements, communicator) { () throws(CodecError) in
             for worker in 0..<workers { try unsafe decode(average.messages[worker], of: whole, as: .result) }
         }

@@ -32,6 +32,7 @@ package struct CodecTrial: Sendable {
         self.seed = seed
         // A hierarchy's groups may not suit fewer workers. The codec does the same work in every plain AllReduce.
         if exchange.sum != nil { self.exchange.route = .summed(.halvingDoubling) }
+        if exchange.codedGroups != nil { self.exchange.route = .coded(.multiServer) }
         if parameters <= Self.mostFloats / workers && workers <= Self.mostUnsampledWorkers {
             size = (workers, parameters)
         } else if exchange.codec.isLayered {
@@ -54,8 +55,14 @@ package struct CodecTrial: Sendable {
         -> [Double]
     {
         let fabric = try Fabric(count: exchange.route.ranks(workers: size.workers), clock: .virtual(.free))
+        let delegate = exchange.codec.sampleCodec as? any DelegatingCodec
+        let ownBefore = delegate?.ownSeconds ?? 0
         let rankTimes = try fabric.run { try measure(gradient($0.rank), iterations: iterations, $0) }
         let megabytes = Double(4 * rankTimes.reduce(0) { $0 + $1.floats }) / 1e6
+        if let delegate, megabytes > 0 {
+            let seconds = (delegate.ownSeconds - ownBefore) / Double(iterations + 1)
+            return Array(repeating: seconds / megabytes, count: iterations)
+        }
         return (0..<iterations).map { iteration in
             let seconds = rankTimes.reduce(0.0) { $0 + $1.seconds[iteration] }
             return megabytes > 0 ? seconds / megabytes : 0

@@ -13,7 +13,7 @@ package struct SampleGradient: Sendable {
     /// Extra random numbers, so that a vector can start at any of the offsets of `randomRange`.
     private static let roomForOffsets = 1_024
 
-    private let numbers: [Float]
+    package let numbers: [Float]
     private let isReal: Bool
 
     /// A real gradient, which is at least as long as the vectors to fill.
@@ -59,9 +59,4 @@ package struct SampleGradient: Sendable {
         let offset = index == 0 ? 61 * (iteration & 15) : 0
         return offset..<numbers.count
     }
-}
-
-extension SampleGradient {
-    /// The share of the numbers that are not 0.
-    package var nonzeroShare: Double { Double(numbers.count { $0 != 0 }) / Double(max(1, numbers.count)) }
 }

@@ -2,6 +2,7 @@
 
 import Collectives
 import CommandOptions
+import Measurement
 import Planning
 import Reporting
 import SwitchModel
@@ -27,8 +28,8 @@ struct AdviceHeader: Encodable {
     let computeWasMeasured: Bool
     let straggler: String?
     let latencySeconds: Double
-    let targetLoss: Double?
-    /// The seeds of the runs on the data; nil without data.
+    var targetLoss: Double?
+    /// The seed from which those of the trials follow; nil without data.
     var seeds: [UInt64]?
     /// A description of the network; nil if all its links are equal.
     var network: String?
@@ -47,8 +48,7 @@ struct AdviceHeader: Encodable {
         return (data.map { "\(baseName($0)), " } ?? "")
             + "\(Quantity.grouped(parameters)) parameters, \(setting)\(links)"
             + "; \(minibatch) takes \(Quantity.seconds(computeSeconds))"
-            + (computeWasMeasured ? ", as measured here" : "") + (straggler.map { ", straggler \($0)" } ?? "")
-            + (seeds.map { "; medians of \($0.count) seeds" } ?? "") + "\n"
+            + (computeWasMeasured ? ", as measured here" : "") + (straggler.map { ", straggler \($0)" } ?? "") + "\n"
     }
 }
 
@@ -61,7 +61,9 @@ struct AdviceRecord: AdviceText, JSONRecord {
     let workers: Int
     let bitsPerSecond: Double
     /// The candidates, the mildest relaxation first.
-    let lines: [Line]
+    private(set) var lines: [Line]
+    /// The synchronous candidates, even if they are not in `lines`.
+    private let exact: [Line]
     /// The candidates with long averaging periods, which are not in `lines`. In the JSON record they appear only under
     /// `tiers`.
     private let longPeriodLines: [Line]
@@ -69,19 +71,23 @@ struct AdviceRecord: AdviceText, JSONRecord {
     /// The index in `lines` of the recommended candidate.
     let advised: Int
     /// The best candidate that suits Adam; nil if the recommended one does.
-    private let forAdam: Line?
-    /// The indices of the candidates that are about as fast as the recommended one, or faster with some seed.
+    let forAdam: Line?
+    /// The indices of the candidates that are about as fast as the recommended one.
     private let tooCloseToCall: [Int]
     /// The recommended `relaxed train` command with its virtual time. Nil if no candidate reaches the target loss.
-    var run: AdvisedRun?
+    private var run: AdvisedRun?
     /// The `relaxed train` command for `shownRecommendation`. Without data, the text shows this command instead of
     /// `run`, which may train a candidate that no tier recommends.
-    var tierRun: AdvisedRun?
+    private var tierRun: AdvisedRun?
 
     /// One candidate with its times, as a line of the table.
     struct Line: JSONRecord {
         let row: Advisor.Row
-        let workers: Int
+        let workers, batchSize: Int
+        /// The rows to the target loss, or a bound on them; nil without data, and if the search has had no result.
+        var needed: RowsToTarget?
+        /// The candidate's command, if it was run.
+        var run: AdvisedRun?
 
         /// The speed-up in `secondsPerGradient` over the fastest synchronous candidate.
         var speedUp: Double {
@@ -98,16 +104,24 @@ struct AdviceRecord: AdviceText, JSONRecord {
         var algorithm: String { row.candidate.algorithm.description }
         var isSynchronous: Bool { row.candidate.relaxation == .none }
         var title: String { algorithm + (row.candidate.exchange.isEmpty ? "" : " with \(row.candidate.wholeExchange)") }
-        /// Seconds until the target loss, from a run on the modelled network, or from the prediction if there was no
-        /// run.
-        var secondsToTarget: Double? { row.measured?.seconds ?? row.predictedSeconds }
-        /// The iteration at which the search was abandoned, because the candidate was already slower than others.
-        private var iterationsWhenAbandoned: Double? {
-            if case .givenUp(let updates) = row.free { updates } else { nil }
+        /// The updates of a run on that many rows. Backup workers compute gradients that no update uses.
+        func updates(ofRows rows: Double) -> Double {
+            let gradients = row.candidate.algorithm.facts.evaluates.countsUpdates ? row.price.gradients : workers
+            return (rows / Double(batchSize * gradients)).rounded(.up)
         }
-        /// Says why a candidate has no time to the target loss. Either the search gave it up because others were
-        /// faster, or its runs did not reach the loss.
-        var reasonWithoutTime: String { iterationsWhenAbandoned == nil ? "not reached" : "slower" }
+        var updatesToTarget: Double? { needed.flatMap { $0.isLowerBound ? nil : updates(ofRows: $0.meanRows) } }
+        var predictedSeconds: Double? { updatesToTarget.map(row.seconds) }
+        /// What the choice compares: the time to the target with data, and otherwise that of a gradient.
+        func seconds(isWithData: Bool) -> Double {
+            isWithData ? predictedSeconds ?? .infinity : row.price.secondsPerGradient
+        }
+        /// The updates after which the search has ended without reaching the target.
+        private var updatesLookedAt: Double? { needed.flatMap { $0.isLowerBound ? updates(ofRows: $0.meanRows) : nil } }
+        var timeText: String {
+            predictedSeconds.map(Quantity.seconds) ?? updatesLookedAt.map {
+                "> " + Quantity.seconds(row.seconds(ofUpdates: $0))
+            } ?? "no result"
+        }
 
         var json: JSONObject {
             var paysBelowBitsPerSecond: Double?
@@ -119,17 +133,16 @@ struct AdviceRecord: AdviceText, JSONRecord {
             case .always, .never: pays = paysText
             case nil: break
             }
-            let withFreeMessages = row.free?.progress
             return [
                 "relaxation": row.candidate.relaxation, "algorithm": algorithm, "exchange": row.candidate.exchange,
                 "secondsPerIteration": row.price.seconds, "gradientsPerIteration": row.price.gradients,
                 "bytesPerIteration": row.price.bytes,
                 "secondsPerGradient": row.price.secondsPerGradient, "speedUp": speedUp, "slowedBy": row.slowedBy,
                 "paysBelowBitsPerSecond": paysBelowBitsPerSecond, "paysAboveLatencySeconds": paysAboveLatency,
-                "pays": pays, "iterationsToTarget": withFreeMessages?.updates,
-                "iterationsLookedAt": iterationsWhenAbandoned,
-                "predictedSeconds": row.predictedSeconds, "measuredSeconds": row.measured?.seconds,
-                "measuredIterations": row.measured?.updates, "codingSecondsPerMegabyte": row.codingSeconds,
+                "pays": pays, "iterationsToTarget": updatesToTarget,
+                "iterationsLookedAt": updatesLookedAt,
+                "predictedSeconds": predictedSeconds, "measuredSeconds": run?.seconds,
+                "measuredIterations": run?.updates, "codingSecondsPerMegabyte": row.codingSeconds,
                 "measuredCodingSecondsPerMegabyte": row.codingTime?.secondsPerMegabyte,
                 "codingStandardError": row.codingTime?.standardError,
                 "arguments": arguments,
@@ -139,8 +152,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
         /// The options with which `relaxed train` takes this candidate's time on the same network.
         var arguments: String {
             let coding = row.codingSeconds.map { CodecTime.perMegabyte(seconds: $0).option }
-            let steps = row.free?.progress.map {
-                "\(Options.run.stepSize) \(Quantity.number($0.stepSize, digits: 4)) \(Options.run.order) shuffled"
+            let steps = needed.flatMap { $0.isLowerBound ? nil : $0 }.map {
+                "\(Options.run.stepSize) '\(Quantity.plain($0.stepSize, digits: 4))*linear' \(Options.run.order) shuffled"
             }
             return [row.candidate.arguments, coding, steps].compactMap(\.self).joined(separator: " ")
         }
@@ -157,54 +170,43 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
     }
 
-    init(
-        _ header: AdviceHeader, _ rows: [Advisor.Row], longPeriodRows: [Advisor.Row], workers: Int,
-        over cost: NetworkCost
-    ) {
+    init(_ header: AdviceHeader, _ all: [Line], exact: [Line], over cost: NetworkCost, listsLongPeriods: Bool) {
         self.header = header
-        self.workers = workers
+        self.exact = exact
+        workers = all[0].workers
         bitsPerSecond = cost.bitsPerSecond
-        lines = rows.map { Line(row: $0, workers: workers) }
-        longPeriodLines = longPeriodRows.map { Line(row: $0, workers: workers) }
-        let all = lines + longPeriodLines
+        lines = all.filter { listsLongPeriods || $0.row.candidate.longPeriod == nil }
+        longPeriodLines = Array(all.dropFirst(lines.count))
         tiers = Tier.allCases.compactMap { TierAdvice($0, among: all, isWithData: header.isWithData) }
-        // If candidates ran on the modelled network, their measured times decide.
-        let hasMeasuredTimes = rows.contains { $0.measured != nil }
-        let seconds = rows.map { row in
-            guard header.isWithData else { return row.price.secondsPerGradient }
-            return (hasMeasuredTimes ? row.measured?.seconds : row.predictedSeconds) ?? .infinity
-        }
-        let candidates = rows.map(\.candidate)
-        func choose(_ seconds: [Double]) -> Int {
-            header.isWithData ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: candidates, seconds: seconds)
-        }
-        let best = choose(seconds)
+        let (best, forAdam) = Line.choice(among: lines, isWithData: header.isWithData)
         advised = best
-        // Use predicted times too, because only the best candidates are measured, and none of them may suit Adam.
-        let secondsForAdam = header.isWithData ? lines.map { $0.secondsToTarget ?? .infinity } : seconds
-        let adamIndex = Candidate.forAdam(insteadOf: best, among: candidates, seconds: secondsForAdam, by: choose)
-        forAdam = adamIndex.map { Line(row: rows[$0], workers: workers) }
-        let closeFactor = header.isWithData ? 1.1 : NetworkAdvice.slack
-        let longestCloseSeconds = closeFactor * (seconds.min() ?? 0)
-        let faster = header.isWithData ? [] : rows.map(\.secondsWithFasterCoding)
-        let close = Self.contenders(seconds, withFasterCoding: faster, atMost: longestCloseSeconds)
-        func winsWithSomeSeed(_ row: Advisor.Row) -> Bool {
-            zip(row.measured?.secondsBySeed ?? [], rows[best].measured?.secondsBySeed ?? []).contains { $0 < $1 }
-        }
-        tooCloseToCall = rows.indices.filter { $0 != best && (close.contains($0) || winsWithSomeSeed(rows[$0])) }
+        self.forAdam = forAdam
+        let seconds = lines.map { $0.seconds(isWithData: header.isWithData) }
+        // The rows needed have an error of about a tenth.
+        let mostSeconds = (header.isWithData ? 1.15 : NetworkAdvice.slack) * (seconds.min() ?? 0)
+        tooCloseToCall = seconds.indices.filter { $0 != best && seconds[$0].isFinite && seconds[$0] <= mostSeconds }
     }
 
-    /// The indices of the candidates that take at most `most` seconds.
-    ///
-    /// The time of a codec is measured, and so depends on the machine's momentary load. That load should not decide
-    /// whether compression is listed. So the fastest candidate with a codec is judged by `faster`, which has each
-    /// candidate's time under an optimistic estimate of its coding time, or nil if that time was not measured.
-    static func contenders(_ seconds: [Double], withFasterCoding faster: [Double?], atMost most: Double) -> [Int] {
-        let fastestWithCodec = faster.indices.filter { faster[$0] != nil }.min { seconds[$0] < seconds[$1] }
-        return seconds.indices.filter { index in
-            let judgedSeconds = index == fastestWithCodec ? faster[index]! : seconds[index]
-            return seconds[index].isFinite && judgedSeconds <= most
+    /// For a map: the best of all candidates, the best for Adam, and the time of synchronous SGD.
+    var overall: (best: Line, forAdam: Line?, exactSeconds: Double) {
+        let all = lines + longPeriodLines
+        let (best, forAdam) = Line.choice(among: all, isWithData: header.isWithData)
+        return (all[best], forAdam, exact.map { $0.seconds(isWithData: header.isWithData) }.min() ?? .infinity)
+    }
+
+    /// Adds the `relaxed train` commands that the output needs, and with data those of the `count` best candidates. Each
+    /// call of `makeRun` trains to time its command.
+    mutating func addCommands(count: Int, isRecorded: Bool, makeRun: (Line) -> AdvisedRun?) {
+        guard let shown = shownRecommendation?.line else {
+            let ranked = lines.indices.sorted {
+                lines[$0].seconds(isWithData: true) < lines[$1].seconds(isWithData: true)
+            }
+            for index in ranked.prefix(count) { lines[index].run = makeRun(lines[index]) }
+            run = count > 0 ? lines[advised].run : makeRun(lines[advised])
+            return
         }
+        tierRun = makeRun(shown)
+        run = shown.title == lines[advised].title ? tierRun : isRecorded ? makeRun(lines[advised]) : nil
     }
 
     var json: JSONObject {
@@ -224,9 +226,10 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let rate = header.network == nil ? "\(Quantity.bitRate(bitsPerSecond)), " : ""
         let head = header.line("\(workers) workers, \(rate)") + (header.targetLoss.map(advice) ?? adviceInTiers) + "\n"
         if isDetailed { return head + command + "\n" + table.rendered() + remarks }
-        let speedUp = header.isWithData ? "" : "; speed-up: over synchronous SGD"
-        let note = "\(roundTitle): time to compute and exchange them\(speedUp)".wrapped() + "\n"
-        return head.wrapped() + command + "\n" + shortTable.rendered(width: Terminal.shortWidth) + note
+        let table = shortTable.rendered(width: Terminal.shortWidth)
+        let legend = [(roundTitle, "time to compute and exchange them"), ("speed-up", "over synchronous SGD")]
+            .filter { table.contains($0.0) }.map { "\($0): \($1)" }.joined(separator: "; ")
+        return head.wrapped() + command + "\n" + table + (legend.isEmpty ? "" : legend.wrapped() + "\n")
     }
 
     private var roundTitle: String { "\(workers) gradients" }
@@ -237,19 +240,9 @@ struct AdviceRecord: AdviceText, JSONRecord {
     private func advice(target: Double) -> String {
         let chosen = lines[advised]
         let loss = Quantity.number(target)
-        let seconds = chosen.secondsToTarget
+        guard let seconds = chosen.predictedSeconds else { return "No candidate reaches a loss of \(loss)." }
         let name = (chosen.isSynchronous ? "stay synchronous: " : "") + chosen.title
-        let scope = longPeriodLines.contains { $0.secondsToTarget != nil } ? " in the table" : ""
-        var text =
-            seconds.map { "Advice: \(name), a loss of \(loss) after \(Quantity.seconds($0))." }
-            ?? "No candidate\(scope) reaches a loss of \(loss)."
-        let predicted = longPeriodLines.map { $0.row.predictedSeconds ?? .infinity }
-        let chosenSeconds = seconds ?? .infinity
-        if let least = predicted.min(), least < chosenSeconds {
-            let fastest = longPeriodLines[NetworkAdvice.fastest(predicted)]
-            text += "\nPredicted to be faster: \(fastest.title), \(Quantity.seconds(least))."
-        }
-        if seconds == nil { return text }
+        var text = "Advice: \(name), a loss of \(loss) after \(Quantity.seconds(seconds))."
         if let forAdam { text += "\nBest \(AdamAdvice.lead): \(forAdam.title). \(AdamAdvice.reason)" }
         if !tooCloseToCall.isEmpty { text += "\nToo close to call: \(closeTitles)." }
         return text + codingNote(([advised] + tooCloseToCall).map { lines[$0] })
@@ -309,29 +302,26 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let time = Quantity.seconds(run.seconds * (shownRecommendation?.line.iterationsPerRound ?? 1))
         let what =
             shownRecommendation.map { "This runs the advice for \($0.name): \(time) for \(roundTitle)" }
-            ?? "This takes \(time) to reach that loss"
+            ?? "With its seed, this takes \(time) to reach that loss"
         let command = run.command.wrapped(to: Terminal.shortWidth)
         // This option scales all messages with the model's size, which is wrong for those that depend on its layers.
         let asParameters = "\(Options.clock.asParameters)"
         let layered = command.contains(asParameters) ? lines.map(\.row.candidate).first(where: \.hasLayeredCodec) : nil
         let doubt = layered.map { " Runs with \(asParameters) overstate the messages of \($0.exchange)." } ?? ""
-        let lists = run.remarkOnLists.map { " But \($0)." } ?? ""
-        return "\n\(command)\n" + "\(what) in modelled time.\(doubt)\(lists)".wrapped() + "\n"
+        return "\n\(command)\n" + "\(what) in modelled time.\(doubt)".wrapped() + "\n"
     }
 
     private var shortTable: TextTable {
         let titles = recommendations.map(\.line.title)
         let shown = lines + longPeriodLines.filter { titles.contains($0.title) }
-        // Merge the algorithm and exchange columns if a name is long, as with the settings of Streaming DiLoCo.
-        let names: [TableField<Line>] =
-            shown.contains { $0.algorithm.count > 28 }
-            ? [.text("algorithm, exchange") { $0.row.candidate.description }]
-            : [.text("algorithm") { $0.algorithm }, .text("exchange") { $0.row.candidate.exchange }]
+        let name = TableField<Line>.text("algorithm, exchange") { $0.row.candidate.wholeDescription }
+        let round = TableField<Line>.number(roundTitle) { Quantity.seconds($0.roundSeconds) }
         let result: TableField<Line> =
             header.isWithData
-            ? .number("to the loss") { $0.secondsToTarget.map { Quantity.seconds($0) } ?? $0.reasonWithoutTime }
-            : .number("speed-up") { Quantity.number($0.speedUp, digits: 3) }
-        return TextTable(shown, names + [.number(roundTitle) { Quantity.seconds($0.roundSeconds) }, result])
+            ? .number("to the loss") { $0.timeText } : .number("speed-up") { Quantity.number($0.speedUp, digits: 3) }
+        // Long names, as with the settings of Streaming DiLoCo, leave room for only one number.
+        let hasRoom = shown.allSatisfy { $0.row.candidate.wholeDescription.count + roundTitle.count <= 65 }
+        return TextTable(shown, hasRoom ? [name, round, result] : [name, header.isWithData ? result : round])
     }
 
     private var table: TextTable {
@@ -358,12 +348,10 @@ struct AdviceRecord: AdviceText, JSONRecord {
         if header.isWithData {
             fields += [
                 .number("gradients") { line in
-                    line.row.free?.progress.map {
-                        Quantity.plain($0.updates * Double(line.row.price.gradients), digits: 3)
-                    } ?? line.reasonWithoutTime
+                    line.updatesToTarget.map { Quantity.plain($0 * Double(line.row.price.gradients), digits: 3) } ?? "-"
                 },
-                .number("predicted") { $0.row.predictedSeconds.map { Quantity.seconds($0) } ?? "-" },
-                .number("measured") { $0.row.measured.map { Quantity.seconds($0.seconds) } ?? "" },
+                .number("predicted") { $0.timeText },
+                .number("measured") { $0.run.map { Quantity.seconds($0.seconds) } ?? "" },
             ]
         }
         return TextTable(lines, fields)
@@ -405,5 +393,24 @@ struct AdviceRecord: AdviceText, JSONRecord {
             if !tooCloseToCall.isEmpty { remarks.append("about as fast as \(chosen.title): \(closeTitles)") }
         }
         return remarks.map { "\n" + $0 }.joined() + "\n"
+    }
+}
+
+extension AdviceRecord.Line {
+    /// The index of the line to recommend, and the best line that suits Adam if that is another.
+    ///
+    /// With data, the shortest time to the target wins. Without, all lines that are about as fast as the fastest qualify,
+    /// and the mildest relaxation among them wins.
+    static func choice(among lines: [Self], isWithData: Bool) -> (index: Int, forAdam: Self?) {
+        func choose(_ seconds: [Double]) -> Int {
+            isWithData
+                ? Cluster.indexOfFastest(seconds)
+                : Candidate.choice(among: lines.map(\.row.candidate), seconds: seconds)
+        }
+        let seconds = lines.map { $0.seconds(isWithData: isWithData) }
+        let best = choose(seconds)
+        let hampers = lines.map { $0.row.candidate.codec?.hampersAdam == true }
+        let others = zip(seconds, hampers).map { $1 ? .infinity : $0 }
+        return (best, hampers[best] && others.contains(where: \.isFinite) ? lines[choose(others)] : nil)
     }
 }

@@ -38,7 +38,7 @@ struct AdviseCommand: VerbCommand {
         if let sizes = given.vectorSizes { return try compareImplementations(sizes, sweep) }
         let algorithms = try given.algorithm.map { try Algorithm.list(parsing: $0) }
         // Before any data is read, refuse an algorithm that has no candidate.
-        if let algorithms { _ = try Candidate.running(algorithms, workers: sweep.workers[0], over: sweep.networks[0]) }
+        if let algorithms { _ = try Candidate.running(algorithms, workers: sweep.workers[0]) }
         let codecs = try given.codecList()
         let plan = try DataPlan(given, path: data)
         let output = try OutputPlan(given, inputs: plan.inputs)
@@ -70,52 +70,58 @@ struct AdviseCommand: VerbCommand {
                 "needs \(Options.clock.compute), the time for one minibatch gradient, such as 40ms")
         }
         var progressLine = ProgressLine(isQuiet: output.isQuiet)
-        let runs = try problem.map {
-            try TargetRuns(
-                $0, team: team, workers: sweep.workers[0], batchSize: batchSize ?? 1, epochs: given.epochs ?? 2,
-                seed: seed,
-                targetLoss: given.targetLoss
-            ) { progressLine.update(ProgressLine.State(label: "target loss", fraction: 0, loss: $0.loss)) }
-        }
-        var advisor = Advisor(
-            NetworkAdvice(
-                parameters: parameterCount, computeSeconds: computeSeconds, codecSecondsPerMegabyte: codingSeconds),
-            runs: runs,
-            straggler: given.straggler, seed: seed)
+        var advice = NetworkAdvice(
+            parameters: parameterCount, computeSeconds: computeSeconds, codecSecondsPerMegabyte: codingSeconds)
+        if let problem, let batchSize, given.asParameters == nil { advice.data = (problem, batchSize) }
+        var advisor = Advisor(advice, straggler: given.straggler, seed: seed)
         advisor.algorithms = algorithms
         advisor.codecs = codecs
-        let header = AdviceHeader(
+        advisor.findsBreakEven = !sweep.isRange && (output.isDetailed || given.json != nil || given.csv != nil)
+        advisor.trainedParameters = problem?.parameterCount
+        var header = AdviceHeader(
             data: loaded?.rows.name, parameters: parameterCount, batchSize: batchSize,
             computeSeconds: computeSeconds, computeWasMeasured: given.compute == nil, straggler: given.straggler,
-            latencySeconds: sweep.networks[0].latencySeconds, targetLoss: runs?.targetLoss, seeds: runs?.seeds,
+            latencySeconds: sweep.networks[0].latencySeconds,
             network: sweep.networks[0].links == nil ? nil : sweep.networks[0].summary,
             links: sweep.networks[0].links?.lines)
-        if sweep.isRange {
-            let places = try advisor.sweep(workers: sweep.workers, networks: sweep.networks) {
-                progressLine.update(.init($0))
+        var search = loaded.map { AdviceSearch(given, rows: $0.rows, team: team, batchSize: batchSize ?? 1) }
+        var records: [AdviceRecord] = []
+        let placeCount = sweep.workers.count * sweep.networks.count
+        for workers in sweep.workers {
+            let scale = Double(parameterCount) / Double(problem?.parameterCount ?? 1)
+            let compressing = try search?.compressing(
+                workers: workers, over: sweep.networks, scale: scale, among: algorithms)
+            for (index, network) in sweep.networks.enumerated() {
+                progressLine.update(
+                    .init(label: "N = \(workers)", fraction: Double(records.count) / Double(placeCount)))
+                let (rows, exact) = try advisor.rows(workers: workers, over: network, compressing: compressing?[index])
+                // A map compares each winner with synchronous SGD, even if the user has named other algorithms.
+                let addsExact = sweep.isRange && !rows.contains { $0.candidate.relaxation == .none }
+                var lines = (rows + (addsExact ? [exact] : [])).map {
+                    AdviceRecord.Line(row: $0, workers: workers, batchSize: batchSize ?? 1)
+                }
+                try search?.complete(&lines, header, over: network, share: records.count + 1 == placeCount ? 1 : 0.5) {
+                    progressLine.update($0)
+                }
+                header.targetLoss = search?.target
+                header.seeds = search == nil ? nil : [seed]
+                records.append(
+                    AdviceRecord(
+                        header, Array(lines.prefix(rows.count)), exact: lines.filter(\.isSynchronous), over: network,
+                        listsLongPeriods: algorithms != nil || search != nil))
             }
-            progressLine.clear()
-            try write(SweepRecord(header, places), environment, output)
-        } else {
-            let workers = sweep.workers[0]
-            let candidateRows = try advisor.rows(workers: workers, over: sweep.networks[0], running: given.runs ?? 3) {
-                progressLine.update(.init($0))
-            }
-            let longPeriodRows = try advisor.rowsWithLongPeriods(
-                after: candidateRows, workers: workers, over: sweep.networks[0]
-            ) {
-                progressLine.update(.init($0))
-            }
-            var record = AdviceRecord(
-                header, candidateRows, longPeriodRows: longPeriodRows, workers: workers, over: sweep.networks[0])
+        }
+        if !sweep.isRange {
             // The recommended command can fail, for instance on the bundled data. The advice is then printed without a
             // command.
-            addCommands(to: &record) { row in
-                try? AdvisedRun(row, header, workers: workers, given, data: data, rows: loaded?.rows, team: team)
+            records[0].addCommands(count: given.runs ?? 3, isRecorded: given.json != nil) { line in
+                try? AdvisedRun(line, header, given, data: data, rows: loaded?.rows, team: team)
             }
-            progressLine.clear()
-            try write(record, environment, output)
         }
+        progressLine.clear()
+        output.note(search?.notes ?? [])
+        try sweep.isRange
+            ? write(SweepRecord(header, records), environment, output) : write(records[0], environment, output)
     }
 
     /// The time of --codec-time; nil if the advisor is to measure each codec.
@@ -124,18 +130,6 @@ struct AdviseCommand: VerbCommand {
         case .none: return 0
         case .measured, .declared: return nil
         case .perMegabyte(let seconds): return seconds
-        }
-    }
-
-    /// Adds the `relaxed train` commands that the output needs. Each call of `makeRun` trains once to time its command.
-    private func addCommands(to record: inout AdviceRecord, makeRun: (Advisor.Row) -> AdvisedRun?) {
-        let advised = record.lines[record.advised]
-        let shown = record.shownRecommendation?.line
-        if let shown { record.tierRun = makeRun(shown.row) }
-        if shown?.title == advised.title {
-            record.run = record.tierRun
-        } else if shown == nil || given.json != nil {
-            record.run = makeRun(advised.row)
         }
     }
 
@@ -187,14 +181,6 @@ struct AdviseCommand: VerbCommand {
         if given.runs != nil, isRange {
             throw InputError(at: "\(tools.runs)", "needs one network and one number of workers, not a range")
         }
-    }
-}
-
-extension ProgressLine.State {
-    fileprivate init(_ progress: Advisor.Progress) {
-        self.init(
-            label: progress.candidate.description, fraction: progress.fraction,
-            loss: progress.loss.isNaN ? nil : progress.loss)
     }
 }
 

@@ -19,11 +19,13 @@ struct AdvisedRun {
     let command: ShellCommand
     /// The virtual time until the target loss. If the user gave no data, this is the time of one iteration.
     let seconds: Double
-    /// Says that plain lists of nonzeros would be shorter than the codec's messages on the user's data; otherwise nil.
-    let remarkOnLists: String?
+    /// The updates until the target loss; nil without data.
+    let updates: UInt64?
 
     /// The time of an iteration is measured over at least this many iterations.
     private static let fewestIterations = 64
+    /// The rows needed are a median of seeds. If the command's seed misses the target, it gets this many times the steps.
+    private static let lengthenings = [1, 1.1, 1.25, 1.5, 2]
     /// The number of training rows in the bundled flights data set. The command trains on that data set if the user
     /// gave no data.
     private static var bundledRows: Int { standIn?.rows ?? 263_149 }
@@ -34,68 +36,48 @@ struct AdvisedRun {
     /// Returns nil if there is no run to recommend, or if the run does not reach the target loss. `data` is the DATA
     /// argument as the user typed it; nil for the bundled flights.
     init?(
-        _ row: Advisor.Row, _ header: AdviceHeader, workers: Int, _ given: GivenOptions, data: String?,
+        _ line: AdviceRecord.Line, _ header: AdviceHeader, _ given: GivenOptions, data: String?,
         rows: (any TrainingRows)?, team: WorkerTeam
     ) throws {
-        // Start from the user's options that `train` also accepts, without those for output.
-        // `texts` maps option names to values. A flag has the value "", and setting nil removes an option.
-        var texts: [String: String] = [:]
-        for (option, text) in given.all where option.verbs.contains(.train) { texts[option.name] = text }
-        let output = Options.output.options.map(\.facts.name)
-        texts = texts.filter { !output.contains($0.key) }
-        func set(_ option: DeclaredOption<some Sendable>, _ text: String?) { texts[option.facts.name] = text }
-        let run = Options.run
-        let candidate = row.candidate
-        set(run.algorithm, candidate.algorithm.description)
-        set(Options.exchange.collective, candidate.collective)
-        set(Options.exchange.codec, candidate.codec?.description)
-        set(run.workers, "\(workers)")
-        set(Options.clock.clock, "virtual")
-        set(Options.clock.compute, Quantity.typedSeconds(header.computeSeconds))
-        set(Options.clock.codecTime, row.codingSeconds.map { Quantity.typedSeconds($0) })
-        let problem = rows?.problem
-        set(Options.clock.asParameters, header.parameters == problem?.parameterCount ? nil : "\(header.parameters)")
-        // With data, the command trains until the target loss. Without, it runs long enough to time an iteration.
-        // `tuned` has the step size that was found in runs where messages take no time.
-        if let target = header.targetLoss, let tuned = row.free?.progress, let batchSize = header.batchSize {
-            set(run.batchSize, "\(batchSize)")
-            set(run.stepSize, Quantity.plain(tuned.stepSize, digits: 4))
-            set(run.order, "shuffled")
-            set(run.seed, "\((row.measured ?? tuned).seed)")
-            set(run.epochs, "\(4 * (given.epochs ?? 2))")
-            set(run.targetLoss, Quantity.plain(target, digits: 6))
-            set(run.evaluationsPerEpoch, "\(tuned.evaluationsPerEpoch)")
-            if candidate.exchangeOptions.sendsZeros && problem?.hasSparseGradients == true {
-                set(Options.exchange.denseMessages, "")
-            }
-        } else if header.targetLoss != nil {
-            return nil
-        } else {
-            let iterations = max(Self.fewestIterations, 2 * (candidate.longPeriod ?? 0))
-            let neededRows = iterations * workers * candidate.algorithm.facts.batchSize
-            let epochsRoundedUp = (neededRows + Self.bundledRows - 1) / Self.bundledRows
-            set(run.epochs, "\(max(1, epochsRoundedUp))")
-            if candidate.algorithm.facts.options.contains(.denseMessages) { set(Options.exchange.denseMessages, "") }
-            let limit = try Self.timeLimit(candidate.algorithm, workers: workers, secondsPerUpdate: row.price.seconds)
-            set(run.maxSeconds, limit.map { Quantity.typedSeconds($0) })
+        var options = RunOptions(given, header, line)
+        let (run, workers, algorithm) = (Options.run, line.workers, line.row.candidate.algorithm)
+        func train() throws -> RunRecord {
+            let plan = try VariantRequest(options.given(for: .train), data: data ?? Self.standIn?.path)
+            let machine = try Topology.ofThisMachine()
+            let loaded =
+                try rows.map { VariantData(plan, on: machine, rows: $0) } ?? VariantData(plan, on: machine, team: team)
+            return try loaded.series(workers: workers, team: team.placement)[0][0].make(team: team, stop: StopRequest())
+                .record
         }
-        command = ShellCommand(["relaxed", "train"] + (data.map { [$0] } ?? []), texts)
-
-        // Run the command in this process, without output, to measure its time.
-        set(Options.output.quiet, "")
-        let plan = try VariantRequest(GivenOptions(texts, for: .train), data: data ?? Self.standIn?.path)
-        let machine = try Topology.ofThisMachine()
-        let loaded =
-            try rows.map { VariantData(plan, on: machine, rows: $0) }
-            ?? VariantData(plan, on: machine, team: team)
-        guard let prepared = try loaded.series(workers: workers, team: team.placement).first?.first else { return nil }
-        let record = try prepared.make(team: team, stop: StopRequest()).record
-        let measuredSeconds = header.targetLoss == nil ? record.exchange?.secondsPerIteration : record.secondsToTarget
-        guard let measuredSeconds else { return nil }
-        seconds = measuredSeconds
-        let isOwnModel = header.parameters == problem?.parameterCount
-        let lists = record.allFigures.first { $0.name == "listBytesPerIteration" }
-        remarkOnLists = isOwnModel ? lists?.text.map(TrainingTables.text) : nil
+        var record: RunRecord?
+        if let target = header.targetLoss {
+            guard let needed = line.needed, !needed.isLowerBound else { return nil }
+            options.set(run.epochs, nil)
+            options.set(run.stepSize, Quantity.plain(needed.stepSize, digits: 4) + "*linear")
+            options.set(run.order, "shuffled")
+            options.set(run.targetLoss, Quantity.plain(target, digits: 6))
+            for factor in Self.lengthenings where record?.secondsToTarget == nil {
+                let steps = "\(Int((factor * needed.meanRows / Double(workers * line.batchSize)).rounded(.up)))"
+                options.set(run.steps, steps)
+                options.set(run.evaluateEvery, steps)
+                record = try train()
+            }
+        } else {
+            let iterations = max(Self.fewestIterations, 2 * (line.row.candidate.longPeriod ?? 0))
+            let neededRows = iterations * workers * algorithm.facts.batchSize
+            options.set(run.epochs, "\((neededRows + Self.bundledRows - 1) / Self.bundledRows)")
+            let limit = try Self.timeLimit(algorithm, workers: workers, secondsPerUpdate: line.row.price.seconds)
+            options.set(run.maxSeconds, limit.map { Quantity.typedSeconds($0) })
+            // A pilot would take longer than the run, whose model is of no interest.
+            options.set(run.stepSize, "auto")
+            record = try train()
+        }
+        guard let measured = header.isWithData ? record?.secondsToTarget : record?.exchange?.secondsPerIteration else {
+            return nil
+        }
+        command = ShellCommand(["relaxed", "train"] + (data.map { [$0] } ?? []), options.texts)
+        seconds = measured
+        updates = record?.updatesToTarget
     }
 
     /// A limit on virtual time that keeps a run with parameter servers short. The run then ends after about

@@ -15,26 +15,35 @@ struct SweepRecord: AdviceText {
 
     /// The best candidate for a network and a number of workers.
     struct Place: JSONRecord {
-        fileprivate let place: Advisor.Place
+        fileprivate let workers: Int
+        fileprivate let bitsPerSecond, seconds, exactSeconds: Double
         /// Nil if no candidate reaches the target loss.
-        fileprivate var winner: Candidate? { place.seconds.isFinite ? place.winner : nil }
-        fileprivate var bitsPerSecond: Double { place.network.bitsPerSecond }
+        fileprivate let winner: Candidate?
+        /// The best candidate that suits Adam; nil if the winner does.
+        fileprivate let forAdam: Candidate?
 
         var json: JSONObject {
             [
-                "workers": place.workers, "bitsPerSecond": bitsPerSecond, "relaxation": winner?.relaxation,
+                "workers": workers, "bitsPerSecond": bitsPerSecond, "relaxation": winner?.relaxation,
                 "algorithm": winner?.algorithm.description, "exchange": winner?.exchange,
                 // Seconds until the target loss; without data, seconds per gradient.
-                "seconds": place.seconds,
+                "seconds": seconds,
                 // The same measure for the fastest synchronous candidate.
-                "exactSeconds": place.exactSeconds, "adamCandidate": place.forAdam?.description,
+                "exactSeconds": exactSeconds, "adamCandidate": forAdam?.description,
             ]
         }
     }
 
-    init(_ asked: AdviceHeader, _ places: [Advisor.Place]) {
+    init(_ asked: AdviceHeader, _ records: [AdviceRecord]) {
         self.asked = asked
-        self.places = places.map { Place(place: $0) }
+        places = records.map { record in
+            let (best, forAdam, exactSeconds) = record.overall
+            let seconds = best.seconds(isWithData: asked.isWithData)
+            return Place(
+                workers: record.workers, bitsPerSecond: record.bitsPerSecond, seconds: seconds,
+                exactSeconds: exactSeconds,
+                winner: seconds.isFinite ? best.row.candidate : nil, forAdam: forAdam?.row.candidate)
+        }
     }
 
     var lines: [Place] { places }
@@ -43,10 +52,10 @@ struct SweepRecord: AdviceText {
     /// the same advice share their lines.
     func text(isDetailed: Bool) -> String {
         var groups: [(workers: [Int], regions: [Region])] = []
-        for byNetwork in places.grouped(by: \.place.workers) {
+        for byNetwork in places.grouped(by: \.workers) {
             let regions = regions(of: byNetwork, isDetailed: isDetailed)
             if groups.last?.regions != regions { groups.append(([], regions)) }
-            groups[groups.count - 1].workers.append(byNetwork[0].place.workers)
+            groups[groups.count - 1].workers.append(byNetwork[0].workers)
         }
         var table = TextTable([.number("workers"), .text("network"), .text("method"), .text("kind")])
         for (workers, regions) in groups {
@@ -66,8 +75,8 @@ struct SweepRecord: AdviceText {
 
     /// Names the best candidates for Adam wherever the winner's codec does not suit Adam; empty if all suit it.
     private var remarkOnAdam: String {
-        let forAdam = places.compactMap(\.place.forAdam).map { "\($0.algorithm) \($0.exchange)" }.distinct
-        let unsuitableCodecs = places.filter { $0.place.forAdam != nil }.map(\.place.winner.exchange).distinct
+        let forAdam = places.compactMap(\.forAdam).map { "\($0.algorithm) \($0.exchange)" }.distinct
+        let unsuitableCodecs = places.filter { $0.forAdam != nil }.compactMap(\.winner?.exchange).distinct
         if forAdam.isEmpty { return "" }
         return " Where \(unsuitableCodecs.listed("or")) wins, the best \(AdamAdvice.lead) is \(forAdam.listed("or"))."
     }
@@ -83,7 +92,8 @@ struct SweepRecord: AdviceText {
     private func regions(of places: [Place], isDetailed: Bool) -> [Region] {
         func method(_ place: Place) -> String {
             guard let winner = place.winner else { return "no candidate reaches that loss" }
-            let parts = isDetailed ? [winner.algorithm.description, winner.exchange] : [winner.algorithm.facts.name]
+            let parts =
+                isDetailed ? [winner.algorithm.description, winner.wholeExchange] : [winner.algorithm.facts.name]
             return parts.filter { !$0.isEmpty }.joined(separator: " ")
         }
         var groups: [[Place]] = []

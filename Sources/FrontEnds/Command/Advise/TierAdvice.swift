@@ -14,22 +14,13 @@ struct TierAdvice: JSONRecord {
     let forAdam: AdviceRecord.Line?
 
     /// Chooses the recommended candidate of a tier. Returns nil if the tier has no candidate in `all`.
-    ///
-    /// Without data, all candidates that are about as fast as the fastest qualify, and the mildest relaxation among
-    /// them wins. With data, the shortest predicted time to the target loss wins.
     init?(_ tier: Tier, among all: [AdviceRecord.Line], isWithData: Bool) {
         self.tier = tier
         lines = all.filter { Tier($0.row.candidate.relaxation) == tier }
         if lines.isEmpty { return nil }
-        let seconds = lines.map { isWithData ? $0.row.predictedSeconds ?? .infinity : $0.row.price.secondsPerGradient }
-        let candidates = lines.map(\.row.candidate)
-        func choose(_ seconds: [Double]) -> Int {
-            isWithData ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: candidates, seconds: seconds)
-        }
-        let best = choose(seconds)
-        advised = seconds[best].isFinite ? best : nil
-        let other = Candidate.forAdam(insteadOf: best, among: candidates, seconds: seconds, by: choose)
-        forAdam = other.map { [lines] in lines[$0] }
+        let choice = AdviceRecord.Line.choice(among: lines, isWithData: isWithData)
+        advised = lines[choice.index].seconds(isWithData: isWithData).isFinite ? choice.index : nil
+        forAdam = choice.forAdam
     }
 
     var chosen: AdviceRecord.Line? { advised.map { lines[$0] } }

@@ -10,7 +10,7 @@ struct BenchCodecsCommand: VerbCommand {
     static let configuration = described(
         "Time each codec next to memcpy, and measure its errors.",
         more: """
-            Default sizes: those in an --input file; otherwise 4 MiB, or 1 KiB to 64 MiB with --details. \
+            Default sizes: those in an --input file; otherwise 4 MiB. \
             Rates are bytes of float32 per second and worker, at the median time. Below the \
             break-even bandwidth, encoding, sending and decoding take less time than sending the vector uncompressed. \
             alpha is |Q(y) - y|^2 / |y|^2, bias^2 is |E Q(y) - y|^2 / |y|^2, and s.e. is the standard error.

@@ -52,7 +52,7 @@ extension VerbCommand {
 
         // Codecs that a host program supplies also spend time on the call into that program.
         let overheadWarnings = console.parts.callOverheadShares.sorted { $0.key < $1.key }.map {
-            "\($0): \(Quantity.percent($1)) of its time is the call into your program, with the copies of vectors"
+            "\($0): its time leaves out the call into your program and our copies, which take \(Quantity.percent($1)) of the whole"
         }
         tableOutput?.show(result.findings + BenchmarkResult.text(of: overheadWarnings + result.warnings))
         // The result's notes begin with those of the plan, which are already printed.

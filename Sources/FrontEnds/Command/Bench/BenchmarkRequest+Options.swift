@@ -6,6 +6,7 @@ import Compression
 import FoundationEssentials
 import Planning
 import Platform
+import SwitchModel
 import Training
 
 extension BenchmarkRequest {
@@ -36,6 +37,12 @@ extension BenchmarkRequest {
         namesPlacements = grid.compared != nil
         clock = Clock(rawValue: given.clockKind.rawValue) ?? .native
         if clock.isModel { networks = try given.networkCosts() }
+        for network in networks {
+            networks += try grid.latencies.dropFirst().map { latency throws(InputError) in
+                try NetworkCost(
+                    latencySeconds: latency, secondsPerMegabyte: network.secondsPerMegabyte, ports: network.ports)
+            }
+        }
         computeSeconds = given.compute
         straggler = given.straggler
         codecTime = try given.codingTime()
@@ -49,7 +56,6 @@ extension BenchmarkRequest {
         checksResults = given.c != 0
         maxSeconds = given.maxSeconds
         isDetailed = given.details != nil
-        isExhaustive = isDetailed && subject == .codecs
     }
 
     private static func split(_ list: String) -> [String] {

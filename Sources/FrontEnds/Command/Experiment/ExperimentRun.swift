@@ -161,7 +161,7 @@ final class ExperimentRun {
             host?.show(finished: result, index)
             executedCount += 1
             showFinishedRecords(skipsMissing: false)
-            if let team { failures += trained(TrainedModel(result, rows: rows, team: team)) }
+            if team != nil { failures += trained(TrainedModel(result, rows: rows)) }
         }
         if resumedCount == 1, let evaluated { records.first?.points.forEach(evaluated) }
         let saved = output.recordFile.map { RecordFile($0, environment, arrange: arrangeForFile) }

@@ -35,6 +35,8 @@ struct OptionGrid {
     let compared: ComparedDistances?
     /// Whether the command has neither a sweep nor an option that applies to only one algorithm.
     let isSingleVariant: Bool
+    /// For `bench collectives`: the list of `--latency`, of which the options have the first. Otherwise empty.
+    private(set) var latencies: [Double] = []
     private let verb: Verb
 
     /// `texts` has the values of the options by name, as for `GivenOptions`. Throws if any variant is invalid.
@@ -45,6 +47,15 @@ struct OptionGrid {
         compared = try ComparedDistances.take(from: &texts, for: verb, beside: axes)
         if let compared { axes.append(compared.axis) }
         swept = axes.map(Self.name)
+        let latency = Options.clock.latency.facts
+        if verb == .benchCollectives,
+            let list = texts[latency.name]?.split(separator: ",", omittingEmptySubsequences: false)
+        {
+            latencies = try list.map { text throws(InputError) in
+                try TimeText.seconds(parsing: String(text.drop { $0 == " " }), at: "\(latency)")
+            }
+            texts[latency.name] = String(list[0])
+        }
         var listed: [ListedAlgorithm] = []
         let outer = texts[Options.run.outerOptimizer.facts.name]
         if let list = texts[Options.run.algorithm.facts.name], Self.verbs.contains(verb), list != "help" {

@@ -39,10 +39,10 @@ extension OptionGrid {
 }
 
 extension VariantRequest {
-    /// The request of `relaxed train` without a sweep.
-    init(_ given: GivenOptions, data path: String?) throws(InputError) {
+    /// The request of `relaxed train` or `relaxed staleness` without a sweep.
+    init(_ given: GivenOptions, data path: String?, purpose: RunPurpose = .training) throws(InputError) {
         self = try OptionGrid.Variant(given: given)
-            .request(data: path, purpose: .training, hasOtherVariants: false, isFirst: true).request
+            .request(data: path, purpose: purpose, hasOtherVariants: false, isFirst: true).request
     }
 }
 

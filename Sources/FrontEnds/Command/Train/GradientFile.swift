@@ -7,12 +7,9 @@ import Platform
 /// The writer of a gradient as NPZ, safetensors, NPY or raw floats.
 enum GradientFile {
     /// Writes a tensor for each of `shapes` to an NPZ or safetensors file, and one vector to any other.
-    static func write(_ values: [Float], shapes: [[Int]], to path: String, option: String) throws {
+    static func write(_ values: [Float], names: [String], shapes: [[Int]], to path: String, option: String) throws {
         func tensor(_ index: Int, _ shape: [Int]) -> StoredTensor {
-            // The names sort in the order of the parameters.
-            let zeros = String(repeating: "0", count: "\(shapes.count - 1)".count - "\(index)".count)
-            return StoredTensor(
-                name: "tensor\(zeros)\(index)", shape: shape, type: .float32, byteCount: 4 * shape.reduce(1, *))
+            StoredTensor(name: names[index], shape: shape, type: .float32, byteCount: 4 * shape.reduce(1, *))
         }
         let name = path.lowercased()
         // NPY and safetensors are a header and the floats. NPZ is an archive, and has no `TensorFormat`.

@@ -11,17 +11,15 @@ import Reporting
 import SwitchModel
 import Training
 
-/// The result of a run, with the data and the threads that are needed to write its files.
+/// The result of a run, with the data that is needed to write its files.
 struct TrainedModel {
     private let result: TrainingResult
     private let rows: any TrainingRows
-    private let team: WorkerTeam
     private var record: RunRecord { result.record }
 
-    init(_ result: TrainingResult, rows: any TrainingRows, team: WorkerTeam) {
+    init(_ result: TrainingResult, rows: any TrainingRows) {
         self.result = result
         self.rows = rows
-        self.team = team
     }
 
     /// Writes the requested files. If one cannot be written, the others still are. Returns the errors.
@@ -37,8 +35,12 @@ struct TrainedModel {
             { try ifGiven(names.modelOut) { try writeModel(to: $0, option: $1, output) } },
             {
                 try ifGiven(names.gradientOut) {
-                    let gradient = try result.gradient(of: rows.problem, team: team)
-                    try GradientFile.write(gradient, shapes: rows.problem.parameterShapes, to: $0, option: $1)
+                    let problem = rows.problem
+                    let gradient = try problem.minibatchGradient(
+                        at: result.parameters, batchSize: min(problem.rowCount, record.settings.batchSize),
+                        seed: record.settings.seed, rank: 0)
+                    try GradientFile.write(
+                        gradient, names: problem.parameterNames, shapes: problem.parameterShapes, to: $0, option: $1)
                 }
             },
             { try ifGiven(names.recordOrder) { path, _ in try result.order?.write(to: path) } },

@@ -5,14 +5,14 @@ internal import Kernels
 internal import Platform
 
 /// A codec whose messages are exactly the host's bytes, without a header.
-final class HostedCodec: LayeredCodec, DelegatingCodec {
+class HostedCodec: LayeredCodec, DelegatingCodec {
     let name: String
     let count: Int
     let isUnbiased: Bool
     let hasMemory: Bool
     /// The largest absolute error of an element, if all elements are between -1 and 1.
     private let unitError: Double?
-    private let link: HostLink
+    fileprivate let link: HostLink
     private let host: HostLink.Instance
     /// The shapes of the vector's tensors; nil after they were sent to the host, or if the host does not want them.
     private var shapes: [[Int]]?
@@ -22,7 +22,7 @@ final class HostedCodec: LayeredCodec, DelegatingCodec {
     /// Thrown when the host no longer answers. A run treats it like an overflow, and ends without another exchange.
     private static let cancelled = CodecError.tooLarge
 
-    init(
+    required init(
         _ name: String, _ link: HostLink, count: Int, isUnbiased: Bool, hasMemory: Bool, unitError: Double?,
         takesShapes: Bool
     ) {
@@ -41,6 +41,7 @@ final class HostedCodec: LayeredCodec, DelegatingCodec {
     var hasFixedSize: Bool { false }
     var memoryBytes: Int { 4 * count }
     var aggregation: CodecAggregation { .gathered }
+    var ownSeconds: Double { link.ownSeconds }
     var relativeErrorBound: Double? { nil }
     func largestError(within limit: Double) -> Double? { unitError.map { $0 * limit } }
 
@@ -77,11 +78,16 @@ final class HostedCodec: LayeredCodec, DelegatingCodec {
     }
 
     func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+        try decode(bytes, draw: CodecDraw(seed: 0), into: &vector)
+    }
+
+    fileprivate func decode(_ bytes: RawSpan, draw: CodecDraw, into vector: inout MutableSpan<Float>) throws(CodecError)
+    {
         try check(vector)
         if count == 0 { return }
         let call = HostCall.decode(
             message: unsafe bytes.withUnsafeBytes { unsafe .init(bytes: $0) },
-            vector: unsafe vector.withUnsafeMutableBufferPointer { unsafe .init($0) })
+            vector: unsafe vector.withUnsafeMutableBufferPointer { unsafe .init($0) }, seed: draw.seed, step: draw.step)
         if ask(call) == nil { throw Self.cancelled }
     }
 
@@ -95,5 +101,42 @@ final class HostedCodec: LayeredCodec, DelegatingCodec {
         try decode(bytes, into: &span)
         for i in 0..<count { vector[i].addProduct(scale, span[i]) }
         decoded = buffer
+    }
+}
+
+/// A host's codec whose messages are floats that add up, and have one length for all vectors of `count` floats.
+final class HostedSummedCodec: HostedCodec, SummedCodec {
+    override var aggregation: CodecAggregation { .sums(self) }
+    var feedsBackOwnContribution: Bool { true }
+
+    /// The host tells the length by encoding zeros.
+    private(set) lazy var roundCounts = [
+        link.summedFloats(for: count) { (try? message(of: zeros.span, CodecDraw(seed: 0)).count) ?? 0 }
+    ]
+    private var zeros: [Float] { Array(repeating: 0, count: count) }
+
+    private func message(of vector: Span<Float>, _ draw: CodecDraw) throws(CodecError) -> ArraySlice<Float> {
+        var room = [Float](repeating: 0, count: maximumEncodedBytes / 4)
+        var floats = room.mutableSpan
+        var bytes = unsafe floats.mutableBytes
+        let length = try encode(vector, draw: draw, into: &bytes)
+        return room[..<(length / 4)]
+    }
+
+    func contribute(
+        _ vector: Span<Float>, to round: Int, share: Float, draw: CodecDraw, floats: inout MutableSpan<Float>
+    ) throws(CodecError) {
+        let message = try message(of: vector, draw)
+        guard message.count == floats.count else {
+            throw .wrongLength(found: 4 * message.count, expected: 4 * floats.count)
+        }
+        for i in floats.indices { floats[i] = message[i] }
+    }
+
+    func recover(
+        from floats: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
+    ) throws(CodecError) {
+        let mean = floats.indices.map { share * floats[$0] }
+        try unsafe decode(mean.span.bytes, draw: draw, into: &vector)
     }
 }

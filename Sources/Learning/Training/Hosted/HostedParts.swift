@@ -18,6 +18,8 @@ package struct HostedPart: Sendable {
     package let kind: Kind
     /// Whether a codec is told the shapes of the tensors in its vectors.
     package var takesShapes = false
+    /// Whether a codec's messages are floats that a plain AllReduce can add.
+    package var addsUp = false
     /// Whether an optimizer's step size is only a guess.
     package var wantsPilot = false
     /// Text that changes whenever the part's behaviour changes. It becomes part of a run's identity.
@@ -64,7 +66,7 @@ package struct HostedParts: Sendable {
                 optimizers.append(HostedOptimizer.kind(facts, link, bytesPerFloat: bytes))
             case .codec(let isUnbiased, let hasMemory, let error):
                 codecs[name] = CodecConfiguration(name) {
-                    HostedCodec(
+                    (part.addsUp ? HostedSummedCodec.self : HostedCodec.self).init(
                         name, link, count: $0, isUnbiased: isUnbiased, hasMemory: hasMemory, unitError: error,
                         takesShapes: part.takesShapes)
                 }

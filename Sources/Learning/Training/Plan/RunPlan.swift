@@ -1,5 +1,6 @@
 // Defines what an algorithm knows about its run.
 
+internal import Collectives
 internal import DataRows
 internal import Platform
 
@@ -32,7 +33,7 @@ public struct RunPlan: Sendable {
     /// What the run needs to know about its rows from before they were moved.
     private struct OriginalRows: Sendable {
         let checksum: UInt64?
-        let nonzeros: NonzeroSample?
+        let nonzeros: ListSample?
     }
 
     private let contents: Contents
@@ -71,7 +72,7 @@ public struct RunPlan: Sendable {
     }
 
     /// See `makeNonzeroSample`. The sample is of the original rows, so that it is the same for all seeds.
-    var nonzeroSample: NonzeroSample? { contents.original?.nonzeros ?? makeNonzeroSample() }
+    var nonzeroSample: ListSample? { contents.original?.nonzeros ?? makeNonzeroSample(batchSize: options.batchSize) }
 
     /// The size in bytes of the copy of the rows that `movingRows` makes; 0 if the rows stay in place.
     ///

@@ -40,11 +40,11 @@ public struct ExchangeShape: Sendable {
     var isInStep = false
     /// Whether gradients can be dropped: see `RankWorker.recordDropped`.
     var mayDrop = false
-    /// The messages that all ranks send and receive in a step, from which the switch model predicts the time. Nil if it
-    /// cannot.
+    /// The messages that all ranks send and receive in a step, from which the switch model predicts the time. Nil, or
+    /// returning nil, if it cannot.
     ///
     /// `worker` supplies the sizes of variable-length messages from an actual run. It is nil if no run has taken place.
-    var programs: (@Sendable (_ worker: RankWorker?, _ coding: CodingPrice) -> [any RankPrograms])?
+    var programs: (@Sendable (_ worker: RankWorker?, _ coding: CodingPrice) -> [any RankPrograms]?)?
 
     /// The largest number of messages in flight at the same time. Only set if that is less than `pairs`.
     var mostUnderWay: Int?

@@ -18,6 +18,8 @@ struct StepPricing {
     let codecSecondsPerMegabyte: Double
     /// A worker from the run that is being priced; nil without a run.
     var worker: RankWorker?
+    /// The operations that a simulation of steady steps should not exceed, unless it would have too few steps.
+    var mostOperations = Int.max
 
     /// The slowdown factor of each worker at step 0. It applies to all steps unless factors are random.
     private var factors: [Double] { (0..<workers).map { straggler.factor(rank: $0, step: 0) } }
@@ -38,7 +40,7 @@ struct StepPricing {
     /// The sends and receives of one exchange; nil if the algorithm does not describe them.
     private func programs(_ factors: [Double]) -> [any RankPrograms]? {
         shape.programs?(
-            worker, ExchangeShape.CodingPrice(secondsPerMegabyte: codecSecondsPerMegabyte, factors: factors))
+            worker, ExchangeShape.CodingPrice(secondsPerMegabyte: codecSecondsPerMegabyte, factors: factors)) ?? nil
     }
 
     /// Iterations that each consist of the computation between two exchanges, and one exchange.
@@ -117,52 +119,48 @@ struct StepPricing {
     /// has no program for the exchange.
     ///
     /// All chunks are assumed to have the same length; they differ by one float at most.
-    func forecast() -> (seconds: Double, megabytes: Double)? {
-        let factors = factors
+    func forecast() -> ExchangePrice? {
         if shape.isAsynchronous && rankCount > 1 { return isRoundRobin ? forecastOfUpdate() : nil }
-        guard let programs = programs(factors) else { return rankCount == 1 ? (serialStepSeconds, 0) : nil }
+        if let programs = programs(factors) { return price(of: programs) }
+        return rankCount == 1 ? ExchangePrice(seconds: serialStepSeconds, megabytes: 0) : nil
+    }
+
+    /// The price of a step with these messages: by a formula if that is exact, and otherwise by a simulation.
+    func price(of programs: [any RankPrograms]) -> ExchangePrice {
         let period = Double(shape.period)
-        let compressed = programs.first as? CompressedPrograms
-        if areEquallyFast, programs.count == 1, let exchange = closedForm(compressed) {
-            return (factors[0] * busySeconds + exchange.seconds / period, exchange.megabytes / period)
+        if areEquallyFast, programs.count == 1, let exchange = programs[0].formula(over: cost), exchange.isExact {
+            return ExchangePrice(
+                seconds: factors[0] * busySeconds + exchange.seconds / period, megabytes: exchange.megabytes / period)
         }
         let all = iterations(programs)
         let computation = computation
         func slowest(_ iteration: Int) -> Double { (0..<workers).reduce(0) { max($0, computation($1, iteration)) } }
+        let count = min(averagedIterations, max(Self.fewestIterations, mostOperations / all.operationCount))
         // Neighbours that exchange models in step with each other do not wait for the slowest rank overall.
-        let waitsForAll = !shape.isInStep && (programs[0] is PatternPrograms || compressed != nil)
+        let waitsForAll = !shape.isInStep && (programs[0] is PatternPrograms || programs[0] is CompressedPrograms)
         let (seconds, megabytes) =
             straggler.isDrawn && waitsForAll
-            ? all.steady(over: cost, iterations: averagedIterations, slowest: slowest)
-            : all.steady(over: cost, iterations: averagedIterations, areAlike: areEquallyFast)
-        return (seconds / period, megabytes / period)
+            ? all.steady(over: cost, iterations: count, slowest: slowest)
+            : all.steady(over: cost, iterations: count, areAlike: areEquallyFast)
+        return ExchangePrice(seconds: seconds / period, megabytes: megabytes / period)
     }
+
+    private static let fewestIterations = 8
 
     /// The number of iterations over which a forecast averages. Even equally fast workers need many: if two messages
     /// reach a port at the same time, rounding decides which one is first, and the other is a whole message later.
     private var averagedIterations: Int {
         if straggler.isDrawn { return 1_000 }
+        if mostOperations < .max { return max(32, 256 / workers) }
         return areEquallyFast ? max(48, 4_096 / workers) : 512
     }
 
-    /// One exchange by a formula; nil if there is none, as for a network whose links differ.
-    private func closedForm(_ compressed: CompressedPrograms?) -> (seconds: Double, megabytes: Double)? {
-        guard cost.links == nil else { return nil }
-        if let compressed {
-            return compressed.closedForm(over: cost).map { ($0, compressed.megabytes) }
-        }
-        guard let pattern = shape.pattern, pattern.isEven(workers: workers) else { return nil }
-        let megabytes = Double(shape.bytes) / 1e6
-        return (
-            pattern.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds,
-            pattern.vectorCount(workers: workers) * megabytes
-        )
-    }
-
     /// Seconds and megabytes per update, for asynchronous workers that are all alike.
-    private func forecastOfUpdate() -> (seconds: Double, megabytes: Double)? {
+    private func forecastOfUpdate() -> ExchangePrice? {
         guard let servers = shape.servers else { return nil }
         // An update has one push and one pull at each server.
-        return (steadyPace(of: servers, secondsBetweenExchanges).step, 2 * servers.megabytes.reduce(0, +))
+        return ExchangePrice(
+            seconds: steadyPace(of: servers, secondsBetweenExchanges).step,
+            megabytes: 2 * servers.megabytes.reduce(0, +))
     }
 }

@@ -6,6 +6,7 @@ internal import DataRows
 package import Graphs
 internal import Messaging
 package import Platform
+internal import SwitchModel
 
 /// Predicted properties of a run's steps, such as their time and the bytes that they send.
 package struct StepForecast: Sendable {
@@ -23,6 +24,8 @@ package struct StepForecast: Sendable {
     package var bytes: Double?
     /// The codec for gradients, as the command line names it.
     package var codec: String?
+    /// The collective that the run would choose for its network; nil if it has no such choice.
+    package var chosenCollective: String?
     /// An upper bound on tau, if the algorithm guarantees one.
     package var largestStaleness: Int?
     /// The mixing matrix W, if the algorithm averages models with one.
@@ -60,6 +63,7 @@ extension TrainingRun {
         forecast.stepsUntilMixed = algorithm.stepsUntilMixed
         let shape = algorithm.exchange
         forecast.codec = shape.codec
+        forecast.chosenCollective = shape.chosenCollective
         forecast.period = shape.period
         let predicted = options.clock.computeSeconds.flatMap { seconds in
             plan.pricing(shape, ranks: algorithm.ranks(workers: plan.workers), computeSeconds: seconds)?.forecast()

@@ -252,6 +252,7 @@ public final class TrainingRun {
             record.epochsToTarget = point?.epoch
             record.updatesToTarget = point?.updates
         }
+        record.completeMeanAtTarget()
         record.state(plan.traits)
         record.probes = state.probes.isEmpty ? nil : state.probes
         record.rounds = options.algorithm.facts.takesRounds ? options.rounds : nil

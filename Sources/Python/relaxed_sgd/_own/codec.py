@@ -35,7 +35,10 @@ class OwnCodec(Part):
         self._takes_seed = "seed" in required_parameters(codec.encode)
         self._takes_shapes = ["shapes" in required_parameters(m) for m in methods if m]
         further = required_parameters(codec.decode)[1:]
-        self._takes_count = any(name != "shapes" for name in further)
+        self._adds_up = bool(getattr(codec, "adds_up", False))
+        self._decodes_with_seed = self._adds_up and "seed" in further
+        named = {"shapes", "seed"} if self._adds_up else {"shapes"}
+        self._takes_count = any(name not in named for name in further)
         super().__init__(
             str(getattr(codec, "name", type(codec).__name__)),
             c.CODEC,
@@ -44,6 +47,7 @@ class OwnCodec(Part):
             largest_error=float(getattr(codec, "largest_error", 0)),
         )
         self.details.takes_shapes = any(self._takes_shapes)
+        self.details.adds_up = self._adds_up
 
     def answer(self, call: c.CCall) -> Answer:
         def make() -> tuple[Any, list[Any]]:
@@ -71,10 +75,7 @@ class OwnCodec(Part):
         return seeded(in_use(), seed, timed)
 
     def _encode(self, codec: Any, call: c.CCall, keywords: dict[str, Any]) -> int:
-        key = struct.pack("<Qqq", call.seed, call.rank, call.number)
-        seed = (
-            int.from_bytes(hashlib.blake2s(key, digest_size=4).digest(), "little") >> 1
-        )
+        seed = _seed_of(call)
         if self._takes_seed:
             keywords["seed"] = seed
         values = floats_at(call.values, call.count)
@@ -90,6 +91,10 @@ class OwnCodec(Part):
                 f"codec: found {len(message)} bytes from {self.name}.encode for"
                 f" {call.count} floats, expected at most {call.length}"
             )
+        if self._adds_up and (len(message) % 4 or memoryview(result).format not in "Bf"):
+            raise ValueError(
+                f"codec: {self.name}.encode must return float32, because it has adds_up"
+            )
         ctypes.memmove(call.bytes, message, len(message))
         return len(message)
 
@@ -97,7 +102,9 @@ class OwnCodec(Part):
         message = bytes_of(call)
         count = [call.count] if self._takes_count else []
         # Seed from the message, so that all its receivers draw the same random numbers.
-        seed = zlib.crc32(message[:4096])
+        seed = _seed_of(call) if self._adds_up else zlib.crc32(message[:4096])
+        if self._decodes_with_seed:
+            keywords["seed"] = seed
         result = self._call(seed, lambda: codec.decode(message, *count, **keywords))
         values = as_floats(result, "codec")
         if values.size != call.count:
@@ -106,3 +113,8 @@ class OwnCodec(Part):
                 f" expected the {call.count} that were encoded"
             )
         write(values, call.values)
+
+
+def _seed_of(call: c.CCall) -> int:
+    key = struct.pack("<Qqq", call.seed, call.rank, call.number)
+    return int.from_bytes(hashlib.blake2s(key, digest_size=4).digest(), "little") >> 1

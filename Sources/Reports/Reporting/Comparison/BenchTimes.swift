@@ -54,7 +54,7 @@ struct BenchTimes: Decodable, Sendable {
         struct Times: Decodable { let p50Seconds, minimumSeconds: Double? }
         let algorithm, codec, mailbox, tensor, distance: String?
         let workers, timingMethod: Int?
-        let bitsPerSecond: Double?
+        let bitsPerSecond, latencySeconds: Double?
         let bytes: Int
         let seconds, encodeSeconds, decodeSeconds: Times?
         let roundSeconds, encodeRoundSeconds, decodeRoundSeconds: [Double]?
@@ -71,7 +71,7 @@ struct BenchTimes: Decodable, Sendable {
             let subject = BenchSubject(
                 algorithm: algorithm, mailbox: mailbox, codec: codec, operation: operation, tensor: tensor,
                 workers: operation != nil && workers == 1 ? nil : workers, distance: distance,
-                bitsPerSecond: bitsPerSecond, bytes: bytes)
+                bitsPerSecond: bitsPerSecond, latencySeconds: latencySeconds, bytes: bytes)
             var timing = Timing(
                 subject: subject, seconds: seconds, minimumSeconds: Self.usable(times?.minimumSeconds),
                 roundSeconds: (rounds ?? []).filter(Self.isUsable),
@@ -169,7 +169,7 @@ package struct BenchSubject: Codable, Hashable, Sendable {
     let tensor: String?
     let workers: Int?
     let distance: String?
-    let bitsPerSecond: Double?
+    let bitsPerSecond, latencySeconds: Double?
     package let bytes: Int
 
     /// The subject as text, without the size. Example: `ring-allreduce, N = 4`.
@@ -182,5 +182,6 @@ package struct BenchSubject: Codable, Hashable, Sendable {
         [operation, algorithm, mailbox, codec].compactMap(\.self).joined(separator: " ")
             + (workers.map { ", N = \($0)" } ?? "") + (distance.map { ", " + $0 } ?? "")
             + (bitsPerSecond.map { ", " + Quantity.bitRate($0) } ?? "")
+            + (latencySeconds.map { ", " + Quantity.seconds($0) } ?? "")
     }
 }

@@ -226,7 +226,10 @@ private struct BenchSweep {
             var sweeps: [BenchSweep] = []
             // For a file of tensors, use the totals, because the single tensors do not form a sweep of sizes.
             for row in record.content.totals ?? record.content.rows ?? [] {
-                let alike = sweeps.indices.filter { sweeps[$0].rows[0].name == row.name }
+                // Each latency is drawn like a file of its own.
+                let file =
+                    row.latencySeconds.map { (records.count > 1 ? file + ", " : "") + Quantity.seconds($0) } ?? file
+                let alike = sweeps.indices.filter { sweeps[$0].rows[0].name == row.name && sweeps[$0].file == file }
                 if let open = alike.first(where: { index in sweeps[index].rows.allSatisfy { $0.bytes < row.bytes } }) {
                     sweeps[open].rows.append(row)
                 } else {

@@ -93,11 +93,12 @@ struct BenchTable {
     /// A line for each codec or plain collective, with its times at a few bandwidths.
     private var exchanges: Layout {
         let rows = ofLargestSize
-        // The collective of a codec may change with the bandwidth. It is named only if the user has compared several.
+        // The collective of a codec may change with the bandwidth. It is named if a codec has several on one network.
         let namesCollectives = rows.filter { $0.codec != nil }
             .grouped { [$0.codec ?? "", "\($0.workers ?? 0) \($0.bitsPerSecond ?? 0)"] }.contains { $0.count > 1 }
         func name(_ row: Row) -> String {
-            row.codec.map { namesCollectives ? row.contestant : $0 } ?? "plain \(row.contestant)"
+            (row.codec.map { namesCollectives ? row.contestant : $0 } ?? "plain \(row.contestant)")
+                + (row.latencySeconds.map { ", " + Quantity.seconds($0) } ?? "")
         }
         let hasStars = rows.contains { $0.isWithinErrorLimit == false }
         let names = Column(head: "exchange", meaning: hasStars ? "A star marks an error above the limit" : nil) {

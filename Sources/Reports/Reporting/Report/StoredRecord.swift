@@ -43,6 +43,8 @@ package struct StoredRecord: Decodable, Sendable {
         /// The times until the slowest rank has finished.
         let doneSeconds: Times?
         let bitsPerSecond: Double?
+        /// Set if the benchmark has compared several latencies.
+        let latencySeconds: Double?
         let isWithinErrorLimit, isUnbiased: Bool?
         let bitsPerValue, trainingError: Double?
         let iterations: Int?

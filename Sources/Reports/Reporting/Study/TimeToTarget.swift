@@ -121,7 +121,21 @@ struct TimeToTarget {
         ofBaseline = single
         baselineSeconds = baseline.rowsPerSecondAlone.map { single.meanRows / $0.value }
         rowsNeeded = rows
-        speedUp = Self.speed(of: config, over: baseline).map { $0 / rows }
+        speedUp = Self.speed(of: config, over: baseline).map {
+            $0 / rows / Self.delayByMean(of: config, rows: own.meanRows)
+        }
+    }
+
+    /// The factor by which the exchange of a mean that no worker holds lengthens the time for these `rows`.
+    private static func delayByMean(of config: StudiedConfig, rows: Double) -> MeasuredRatio {
+        let record = config.record
+        guard !config.isAlternative, let mean = record.exchange?.meanExchange, record.samples > 0, record.seconds > 0
+        else {
+            return MeasuredRatio()
+        }
+        let shareOfRun = rows / Double(record.samples)
+        let seconds = mean.seconds(afterSteps: shareOfRun * Double(record.updates))
+        return MeasuredRatio(1 + seconds / (shareOfRun * record.seconds))
     }
 
     /// `own` divided by `single`, with the error of that ratio.

@@ -16,6 +16,8 @@ package struct CollectivePart {
     package var comparesPlacements = false
     /// The network's bandwidth, if the benchmark names a winner for each bandwidth.
     package var bitsPerSecond: Double?
+    /// The network's latency, if the benchmark compares several.
+    package var latencySeconds: Double?
     package var errorLimit = ErrorLimit()
     /// If set, the switch model predicts the exchange's time, and the sweep does not run.
     package var pricing: ExchangePricing?

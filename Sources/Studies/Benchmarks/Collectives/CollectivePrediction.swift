@@ -50,16 +50,10 @@ extension CollectiveSweep {
         -> [Double]
     {
         guard isBackToBack else { return secondsFromCommonStart(over: cost, steps: steps, exchanges: exchanges) }
-        let factors = (0..<workers).map { straggler.factor(rank: $0, step: 0) }
-        let computeSeconds = computeSeconds
-        let programs = IterationPrograms(exchanges(factors), workers: workers) { rank, _ in
-            factors[rank] * computeSeconds
-        }
+        var cluster = Cluster(workers: workers, over: cost, computeSeconds: computeSeconds, straggler: straggler)
         // Measured codec times need a new simulation in every round. Their noise exceeds the error of a short one.
-        let mostOperations = codecTime == .measured ? 20_000 : 1_200_000
-        let iterations = min(32, mostOperations / programs.operationCount)
-        let pace = programs.steady(over: cost, iterations: iterations, areAlike: straggler == .none)
-        return Array(repeating: pace.seconds, count: steps.count)
+        if codecTime != .measured || collective.codec == nil { cluster.mostOperations = 1_200_000 }
+        return Array(repeating: cluster.price(of: exchanges(cluster.factors)).seconds, count: steps.count)
     }
 
     /// The time of an exchange from a common start, averaged over the `cycle` exchanges of an iteration. `exchanges`
@@ -84,6 +78,7 @@ extension CollectiveSweep {
     func programs(bytes: Int) -> [any RankPrograms] { (0..<cycle).map { programs(elements: bytes / 4, round: $0) } }
 
     private func programs(elements: Int, round: Int) -> any RankPrograms {
+        if let lists { return lists }
         if let hierarchy { return hierarchy.programs(VectorChunks(elements: elements, count: workers)) }
         if let gossip {
             return NeighbourPrograms(gossip.mixing.graph, round: round, megabytes: Double(4 * elements) / 1e6)

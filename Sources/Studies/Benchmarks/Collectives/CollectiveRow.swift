@@ -4,6 +4,7 @@ package import Collectives
 import Measurement
 import Messaging
 package import Platform
+import Reporting
 import SwitchModel
 import Training
 
@@ -89,6 +90,8 @@ package struct CollectiveRow: Sendable {
     package let compared: Placement?
     /// The network's bandwidth, if the benchmark names a winner for each bandwidth.
     package let bitsPerSecond: Double?
+    /// The network's latency, if the benchmark compares several.
+    package let latencySeconds: Double?
     /// Independent samples of `done`, by which rows are compared.
     let samples: [Double]
     /// The share of the median of `done` that is subject to noise, from 0 to 1. The rest is modelled exactly.
@@ -109,6 +112,7 @@ package struct CollectiveRow: Sendable {
         self.predictedSeconds = predictedSeconds
         compared = part.comparesPlacements ? part.placement : nil
         bitsPerSecond = part.bitsPerSecond
+        latencySeconds = part.latencySeconds
         iterations = rounds.reduce(0) { $0 + $1.done.count }
         done = Samples(rounds.flatMap(\.done))
         seconds = Samples(rounds.flatMap { $0.seconds ?? $0.done })
@@ -154,6 +158,12 @@ package struct CollectiveRow: Sendable {
         let secondsPerMegabyte = rounds.compactMap(\.pricedCodingSeconds)
         guard sweep.codecTime == .measured, !secondsPerMegabyte.isEmpty else { return sweep.codecTime }
         return .perMegabyte(seconds: Samples(secondsPerMegabyte).p50Seconds)
+    }
+
+    /// The words that tell the row's network from the others; nil if the benchmark names none.
+    package var network: String? {
+        let parts = [bitsPerSecond.map(Quantity.bitRate), latencySeconds.map(Quantity.seconds)].compactMap(\.self)
+        return parts.isEmpty ? nil : parts.joined(separator: ", ")
     }
 
     /// The exchanges that reduce the workers' disagreement tenfold; nil if the collective does not, or if a codec slows

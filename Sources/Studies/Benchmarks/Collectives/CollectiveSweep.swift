@@ -44,6 +44,8 @@ package struct CollectiveSweep: Sendable {
     package var sendsInputAsStored = false
     /// Whether predictions let a worker begin each step as soon as it has finished the one before, as in training.
     package var isBackToBack = false
+    /// The predicted messages of a plain AllReduce, if it sends lists of nonzeros.
+    package var lists: (any RankPrograms)?
     /// The clock of the benchmark's time limit. It may pause while errors are measured.
     var limitClock = LimitClock()
     /// After this request, the sweep ends with the sizes that it has finished.

@@ -17,7 +17,7 @@ extension Contest {
                     hasGossip ? " in mixing" : nil,
                     namesDensity ? row.algorithm.density.map { " at density \(Quantity.plain($0))" } : nil,
                     namesWorkers ? " at N = \(row.workers)" : nil,
-                    row.bitsPerSecond.map { " at \(Quantity.bitRate($0))" },
+                    row.network.map { " at \($0)" },
                     row.compared.map { " at \($0.rule)" },
                 ]
                 entry.field = parts.compactMap(\.self).joined()

@@ -6,6 +6,7 @@ import Compression
 import Kernels
 import Messaging
 import Platform
+internal import SwitchModel
 package import Training
 
 /// The first step of a `CompressedAverage` of N workers, with the same chunks and random draws.
@@ -51,6 +52,7 @@ package struct ExchangeError: Sendable {
 
     package init(_ exchange: CompressedExchange, of input: CodecInput, count: Int, workers: Int, seed: UInt64) {
         self.exchange = exchange
+        groups = exchange.codedGroups?.groups
         self.input = input
         self.count = count
         self.workers = workers
@@ -63,7 +65,11 @@ package struct ExchangeError: Sendable {
     private var configuration: CodecConfiguration { exchange.codec }
     private var collective: CompressedCollective { exchange.route.collective }
     private var isRing: Bool { collective == .ring }
-    private var chunkCount: Int { isRing || collective == .multiServer ? workers : 1 }
+    private var hasServerPerChunk: Bool { collective == .multiServer || groups != nil }
+    private var chunkCount: Int { isRing || hasServerPerChunk ? workers : 1 }
+    /// If the codec works only between groups, each of them counts as one worker, whose gradient is their mean. The
+    /// random draws then differ from those of the real exchange.
+    private let groups: [[Int]]?
     /// The elements of the chunk with the index `site`.
     private func chunk(_ site: Int) -> Range<Int> { count * site / chunkCount..<count * (site + 1) / chunkCount }
 
@@ -90,7 +96,7 @@ package struct ExchangeError: Sendable {
         var totals = Totals()
         if exchange.sumsHalves {
             try sumHalves(into: &totals, stop: stop)
-        } else if collective == .natural, exchange.route != .allGather,
+        } else if collective == .natural, !ExchangeRoute.gathering.contains(exchange.route),
             case .sums(let codec) = try configuration.makeCodec(count: count).aggregation
         {
             try sum(by: codec, into: &totals, stop: stop)
@@ -117,7 +123,8 @@ package struct ExchangeError: Sendable {
         let nonemptySites = sites.filter { !chunk($0).isEmpty }
         if nonemptySites.isEmpty { return }
         let result = try Vector(count: range.count)
-        let gradients = try Gradients(input, count: count, workers: workers, seed: seed)
+        let gradients = try Gradients(input, count: count, workers: workers, groups: groups, seed: seed)
+        let workers = groups?.count ?? workers
         let coder = try Coder(configuration, longest: nonemptySites.map { chunk($0).count }.max() ?? 0)
         func part(_ site: Int) -> UnsafeMutablePointer<Float> {
             unsafe result.floats.baseAddress! + (chunk(site).lowerBound - range.lowerBound)
@@ -161,8 +168,8 @@ package struct ExchangeError: Sendable {
         }
         // A server compresses the mean once more. With many servers, the rank of each chunk does so at site N. A single
         // server is rank N.
-        for site in nonemptySites where collective.hasServers {
-            let server = collective == .multiServer ? (rank: site, site: workers) : (rank: workers, site: 0)
+        for site in nonemptySites where exchange.stages == 2 {
+            let server = hasServerPerChunk ? (rank: site, site: chunkCount) : (rank: workers, site: 0)
             try unsafe encode(part(site), count: chunk(site).count, rank: server.rank, site: server.site)
             try unsafe coder.decode(into: part(site))
         }
@@ -239,6 +246,7 @@ package struct ExchangeError: Sendable {
 private final class Gradients {
     private let input: CodecInput
     private let workers: Int
+    private let groups: [[Int]]?
     private let seed: UInt64
     /// A worker's gradient, and the sum of those of the `summed` ranks. Both are empty for a shared input.
     private let gradient: Vector
@@ -248,9 +256,13 @@ private final class Gradients {
     private var loaded: Int?
 
     /// All ranks, in an order that reads each file once.
-    var ranksByFile: [Int] { (0..<workers).sorted { (input.source(of: $0), $0) < (input.source(of: $1), $1) } }
+    var ranksByFile: [Int] {
+        if let groups { return Array(groups.indices) }
+        return (0..<workers).sorted { (input.source(of: $0), $0) < (input.source(of: $1), $1) }
+    }
 
-    init(_ input: CodecInput, count: Int, workers: Int, seed: UInt64) throws {
+    init(_ input: CodecInput, count: Int, workers: Int, groups: [[Int]]? = nil, seed: UInt64) throws {
+        self.groups = groups
         self.input = input
         self.workers = workers
         self.seed = seed
@@ -258,17 +270,25 @@ private final class Gradients {
         sum = try Vector(count: gradient.count)
     }
 
-    /// Calls `body` with the gradient of a rank.
+    /// Calls `body` with the gradient of a rank, or with the mean of the group of that number.
     func read(_ rank: Int, _ body: (UnsafePointer<Float>) throws -> Void) throws {
         if case .recorded(let values, _) = input {
             return try unsafe values.withUnsafeBufferPointer { try unsafe body($0.baseAddress!) }
         }
+        guard let members = groups?[rank] else { return try unsafe body(load(rank).floats.baseAddress!) }
+        let mean = try Vector(count: gradient.count)
+        for member in members { mean.add(times: try load(member)) }
+        mean.scale(by: 1 / Float(members.count))
+        try withExtendedLifetime(mean) { try unsafe body(mean.floats.baseAddress!) }
+    }
+
+    private func load(_ rank: Int) throws -> Vector {
         if loaded != input.source(of: rank) {
             try input.gradient(count: gradient.count, seed: seed, rank: rank).fill(gradient, iteration: 0)
             loaded = input.source(of: rank)
         }
         if summed.insert(rank).inserted { sum.add(times: gradient) }
-        try unsafe body(gradient.floats.baseAddress!)
+        return gradient
     }
 
     /// Adds the error of `result`, which has the elements in `range` of an average. All ranks must have been read.

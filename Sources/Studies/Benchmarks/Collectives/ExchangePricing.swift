@@ -2,7 +2,6 @@
 
 import Collectives
 import Compression
-import Glibc
 import Graphs
 import Messaging
 import Platform
@@ -109,11 +108,13 @@ package final class ExchangePricing {
             let key = ErrorKey(bytes: bytes, route: exchange.sumsHalves ? exchange.route : nil)
             let measured = try totals[key] ?? sweep.limitClock.measuringErrors { try error.measure(stop: sweep.stop) }
             totals[key] = measured
-            let average = try sweep.average(by: exchange, rank: 0, elements: bytes / 4)
+            let average = try CompressedAverage(
+                exchange, elements: bytes / 4, rank: 0, workers: sweep.workers, seed: sweep.seed, codecTime: .none,
+                isOnlyPriced: true)
             return Messages(
                 compressionRatio: measured.compressionRatio, relativeSquaredError: measured.relativeSquaredError
             ) {
-                [average.programs(codecSecondsPerMegabyte: $0, factors: $1).sending(measured.sizes)]
+                [average.programs(codecSecondsPerMegabyte: $0, factors: $1, sizes: measured.sizes)]
             }
         }
         guard let graph = sweep.gossip?.mixing.graph,
@@ -134,15 +135,7 @@ package final class ExchangePricing {
         let gradients = try (0..<(isFromFiles ? 1 : trial.size.workers + 1)).map {
             try sweep.input.gradient(count: trial.size.elements, seed: sweep.seed, rank: $0)
         }
-        let start = (real: monotonicNanoseconds(), used: Glibc.clock())
-        var seconds = try trial.secondsPerMegabyte(iterations: 1) { gradients[$0 % gradients.count] }[0]
-        if sweep.collective.codec?.delegatesCoding == true {
-            // The trial has only the real time of a codec that runs on another thread. Leave out the share in which
-            // this process did not run. `clock()` counts microseconds of processor time.
-            let usedSeconds = Double(Glibc.clock() - start.used) / 1e6
-            let realSeconds = Double(monotonicNanoseconds() - start.real) / 1e9
-            seconds *= min(1, usedSeconds / realSeconds)
-        }
+        let seconds = try trial.secondsPerMegabyte(iterations: 1) { gradients[$0 % gradients.count] }[0]
         trials[bytes] = (round, seconds)
         return seconds
     }

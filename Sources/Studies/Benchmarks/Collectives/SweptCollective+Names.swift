@@ -36,11 +36,19 @@ extension SweptCollective {
         return all.distinct
     }
 
+    package init(_ exchange: Exchange) throws(InputError) {
+        self =
+            if let coded = exchange.compressed { .compressed(coded.route, coded.codec) } else {
+                try Self(parsing: exchange.name, at: exchange.name)
+            }
+    }
+
     /// The plain AllReduce that is most like a route.
     package init(withoutCodec route: ExchangeRoute, at place: String) throws(InputError) {
         switch route {
         case .summed(let algorithm): self = .allReduce(algorithm)
         case .hierarchical(let name): self = try SweptCollective(parsing: name, at: place)
+        case .doublingAllGather: self = .allReduce(.halvingDoubling)
         case .coded, .allGather: self = .allReduce(AllReduceAlgorithm(rawValue: route.name) ?? .ring)
         }
     }

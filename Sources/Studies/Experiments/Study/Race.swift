@@ -32,6 +32,8 @@ final class Race {
     private(set) var targets: [RunIdentity?: Target] = [:]
     /// The configurations whose wave has begun.
     private(set) var admitted: [Config] = []
+    /// If set, searches end at this time to the target, and not at a multiple of the baseline's.
+    var mostSeconds: Double?
     /// The configurations with `farMoreWork` per row than the lightest single worker.
     private var heavyConfigs: Set<Config> = []
     /// In a study with many worker counts: the configurations whose shortest timing takes long.
@@ -186,11 +188,12 @@ final class Race {
             } else {
                 // Start at the baseline's rows, and stop when the configuration is clearly slower than the baseline.
                 let baseline = try firstBaseline(among: targetSetters)
-                start =
-                    try config.placeOfRows
-                    ?? search.guess(for: config, rows: config.plan.rungRows(atMost: baseline.rows))
-                let rowsInTime = Self.mostTimesOfBaseline * baseline.seconds * (config.firstSpeed ?? 0)
-                mostRows = min(mostRows, max(Self.leastRowsOfBaseline * baseline.rows, rowsInTime))
+                let rowsInTime = (mostSeconds ?? Self.mostTimesOfBaseline * baseline.seconds) * (config.firstSpeed ?? 0)
+                let leastRows = mostSeconds == nil ? Self.leastRowsOfBaseline * baseline.rows : 0
+                mostRows = min(mostRows, max(leastRows, rowsInTime))
+                let firstRows = config.plan.rungRows(
+                    atMost: min(baseline.rows, mostSeconds == nil ? .infinity : 2 * mostRows))
+                start = try config.placeOfRows ?? search.guess(for: config, rows: firstRows)
             }
             try climb(config, to: target, from: start, mostRows: mostRows, seeds: seeds)
         }

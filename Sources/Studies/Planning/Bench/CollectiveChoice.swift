@@ -15,8 +15,8 @@ extension BenchmarkRequest {
         "top-k:fraction=0.01+quantize:bits=8", "low-rank:rank=4",
     ]
 
-    var hasInput: Bool { input != nil || !inputNames.isEmpty }
-    /// Whether the user asks which exchange suits a gradient, an error or some bandwidths.
+    var hasInput: Bool { input != nil || gradients != nil || !inputNames.isEmpty }
+    /// Whether the user asks which exchange suits a gradient, an error or some networks.
     var asksForChoice: Bool { asksAboutGradient || networks.count > 1 }
     var asksAboutGradient: Bool { hasInput || maxError != nil }
 

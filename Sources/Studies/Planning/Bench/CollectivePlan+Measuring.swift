@@ -24,18 +24,20 @@ extension CollectivePlan: PlannedBenchmark {
             CollectiveFit(of: $0, ports: networks[0].ports, isOverMPI: request.clock == .mpi)
         }
         let contest = Contest(ofCollectives: rows)
-        let choices = request.asksForChoice && harness.isComplete ? ExchangeChoices(rows) : nil
+        let choices =
+            request.asksForChoice && harness.isComplete
+            ? ExchangeChoices(rows, showsAllRoutes: !request.collectives.isEmpty) : nil
         result.answer = choices?.answer ?? contest.lines
         if choices == nil && harness.isComplete { result.extras = contest.extras }
         if let choices, !request.isDetailed {
-            let latency = request.clock.isModel && networks[0].links == nil ? networks[0].latencySeconds : nil
+            let latency = request.clock.isModel && networks[0].links == nil ? commonLatency : nil
             result.tables = choices.text(
                 limit: ErrorLimit(request.maxError), latency: latency, isTimedHere: timesCodecs)
             result.extras = choices.extras(mayOmitCodecs: request.codecs.isEmpty)
         } else {
             result.tables = table(of: sweeps) + (choices?.nextSteps ?? "")
         }
-        result.notes += try notesOnNonzeroLists(rows)
+        result.collectiveRows = rows
         if rows.contains(where: { $0.algorithm == .broadcast }) {
             result.tables += "broadcast sends the whole vector down a binomial tree\n"
         }
@@ -59,12 +61,16 @@ extension CollectivePlan: PlannedBenchmark {
         return (contest.judging(rows), result)
     }
 
+    private var commonLatency: Double? {
+        Set(networks.map(\.latencySeconds)).count == 1 ? networks[0].latencySeconds : nil
+    }
+
     /// The keys of the JSON record that describe the whole benchmark.
     private func body(pingPong: Double?, fits: [CollectiveFit], choices: ExchangeChoices?) -> JSONObject {
         let cost = networks[0]
         let isModel = request.clock.isModel
         let network: JSONObject = [
-            "latencySeconds": cost.latencySeconds, "ports": cost.ports, "links": cost.links?.lines,
+            "latencySeconds": commonLatency, "ports": cost.ports, "links": cost.links?.lines,
             "secondsPerMegabyte": networks.count > 1 ? nil : cost.secondsPerMegabyte,
         ]
         return [
@@ -107,23 +113,6 @@ extension CollectivePlan: PlannedBenchmark {
         }
     }
 
-    /// A note if the gradient is so sparse that a plain list of its nonzeros is shorter than the messages of some codecs.
-    private func notesOnNonzeroLists(_ rows: [CollectiveRow]) throws -> [String] {
-        let coded = rows.filter { $0.exchange?.codec.omitsZeros == false }
-        guard let bytes = coded.map(\.bytes).max(), bytes > 0 else { return [] }
-        let listBytes = try gradient.numbers.listBytes(count: bytes / 4)
-        let longer = coded.filter { row in
-            let messageBytes = Double(bytes) / (row.compressionRatio ?? .infinity)
-            return row.bytes == bytes && messageBytes > Double(listBytes)
-        }
-        let names = longer.compactMap(\.algorithm.codec?.description).distinct
-        guard listBytes < bytes, !names.isEmpty else { return [] }
-        return [
-            "a plain list of a worker's nonzeros takes \(Quantity.bytes(listBytes)), less than with \(names.abridged); "
-                + "gradient-aggregation sends such lists for sparse rows, and \(Setting.codec) nonzeros times them"
-        ]
-    }
-
     /// The cores on which other programs would disturb the times; nil if there are none.
     private func watchedPlacement() throws -> Placement? {
         guard let layout = request.processes else {
@@ -147,7 +136,7 @@ extension CollectivePlan: PlannedBenchmark {
         }
         var fields = CollectiveRow.details(
             rows.map(\.algorithm), isModel: request.clock.isModel, namesWorkers: namesWorkers)
-        if networks.count > 1 { fields.insert(CollectiveRow.bandwidthField, at: 1) }
+        if networks.count > 1 { fields.insert(CollectiveRow.networkField, at: 1) }
         if request.comparesPlacements { fields.insert(CollectiveRow.distanceField, at: 1) }
         if rows.contains(where: { $0.mixing?.rho != nil }) { fields += CollectiveRow.mixingFields }
         return RowTable(fields).rendered(rows)

@@ -21,7 +21,7 @@ struct CollectivePlan {
     let placements: [Placement]
     /// The sizes in bytes, which are the same for all worker counts.
     let sizes: [Int]
-    /// The modelled networks, from the slowest to the fastest.
+    /// The modelled networks, by latency, and then from the slowest to the fastest.
     let networks: [NetworkCost]
     let hasRandomDelays: Bool
     /// A sweep for each worker count, collective, placement and network.
@@ -61,13 +61,20 @@ struct CollectivePlan {
         self.request = request
         machine = try .ofThisMachine()
         gradient = try ExchangedGradient(request)
-        let slowestFirst = request.networks.distinct.sorted { $0.secondsPerMegabyte > $1.secondsPerMegabyte }
+        let slowestFirst = request.networks.distinct.sorted {
+            ($1.latencySeconds, $0.secondsPerMegabyte) > ($0.latencySeconds, $1.secondsPerMegabyte)
+        }
         let usualNetwork = try NetworkCost(
             latencySeconds: 50e-6, secondsPerMegabyte: Bandwidth(parsing: "10Gbps").secondsPerMegabyte)
         networks = slowestFirst.isEmpty ? [usualNetwork] : slowestFirst
-        if networks.count > 1, request.fitsNetwork { throw InputError(at: "--fit", "needs one \(Setting.bandwidth)") }
-        if networks.count > 1, Set(networks.compactMap(\.namedBandwidth)).count < networks.count {
-            throw InputError(at: "networks", "need different bandwidths, and equal links within each")
+        if networks.count > 1, request.fitsNetwork {
+            throw InputError(at: "--fit", "needs one \(Setting.bandwidth) and one \(Setting.latency)")
+        }
+        if networks.count > 1,
+            Set(networks.compactMap { network in network.namedBandwidth.map { [$0, network.latencySeconds] } }).count
+                < networks.count
+        {
+            throw InputError(at: "networks", "need different bandwidths or latencies, and equal links within each")
         }
         collectives = try request.sweptCollectives(for: gradient)
         timesCodecs = (request.codecTime ?? .measured) == .measured && collectives.contains { $0.codec != nil }
@@ -118,7 +125,8 @@ struct CollectivePlan {
             gradient.notes + gradient.notes(onWorkers: workerCounts)
             + networks[0].notes(workers: mostWorkers, servers: 0)
         if gradient.numbers.isShared, mostWorkers > 1, collectives.contains(where: \.isCompressedAllReduce) {
-            notes.append("all workers have the same gradient; different ones can have much larger errors")
+            notes.append(
+                "all workers have the same gradient; different ones can have much larger errors and longer lists")
         }
     }
 
@@ -187,56 +195,26 @@ struct CollectivePlan {
         return model
     }
 
-    // MARK: Baselines without a codec
-
-    /// The AllReduces that a codec must beat: the fastest on each modelled network, or all that may be the fastest.
-    /// There are none if the user only asks for the times of named collectives.
-    private func baselines(workers: Int) throws(InputError) -> [SweptCollective] {
-        let asksOnlyForTimes = !request.collectives.isEmpty && !request.asksForChoice
-        guard collectives.contains(where: \.isCompressedAllReduce), !asksOnlyForTimes else { return [] }
-        guard request.clock.isModel else {
-            let usual: [AllReduceAlgorithm] = [.direct, .ring, .halvingDoubling, .recursiveDoubling]
-            return usual.filter { request.clock == .native || $0 != .direct }.map { .allReduce($0) }
-        }
-        let computing = isBackToBack ? request.computeSeconds ?? 0 : nil
-        let fastest = networks.flatMap { network in
-            sizes.map {
-                PlainExchange.fastest(workers: workers, floats: $0 / 4, over: network, computing: computing).name
-            }
-        }
-        // Slow workers can change which AllReduce is the fastest, so with stragglers all of them compete.
-        let names = PlainExchange.all(workers: workers, over: networks[0]).map(\.name)
-            .filter { request.straggler != nil || fastest.contains($0) }
-        return try SweptCollective.all(named: names, codecs: [], at: "\(Setting.algorithm)")
-    }
-
-    /// Moves a summable codec to the fastest plain AllReduce, unless the user has named the codec and its collective.
-    ///
-    /// A codec is summable if its messages can be added: the sums in 16 bits, and `low-rank`. Without a modelled
-    /// network there are no predicted times, so it gets `halving-doubling`.
-    private func routed(_ collective: SweptCollective, workers: Int, over network: NetworkCost) throws(InputError)
-        -> SweptCollective
-    {
-        guard request.asksForChoice, case .compressed(_, let codec) = collective, codec.isSummable,
-            request.collectives.isEmpty || !request.names(codec)
-        else { return collective }
-        // No AllReduce sends fewer bytes, and only recursive doubling has fewer steps.
-        guard request.clock.isModel else { return .compressed(.summed(.halvingDoubling), codec) }
-        let floats = sizes[sizes.count - 1] / 4
-        let route = try PlainExchange.fastestRoute(
-            for: codec, workers: workers, floats: floats, over: network, computing: request.computeSeconds ?? 0)
-        return .compressed(route, codec)
-    }
-
     // MARK: Parts
 
     private mutating func addParts() throws(InputError) {
         let rules = try request.placementRules()
         for workers in workerCounts {
-            let requested = collectives.flatMap { $0.contestants(workers: workers, seed: request.seed ?? 1) }
-            let all = try (baselines(workers: workers) + requested).distinct
+            // Only a price can be that of lists. A sweep that really runs sends whole vectors.
+            let sample = try? gradient.numbers.listSample(workers: workers)
+            if sample != nil {
+                let lists =
+                    "\(Setting.codec) nonzeros times the lists that gradient-aggregation would send for this sparse input"
+                notes.append(isPriced ? "without a codec, this sparse input travels as lists of nonzeros" : lists)
+            }
+            let contestants = ExchangeContestants(
+                request: request, networks: networks, workers: workers, counts: sizes.map { $0 / 4 },
+                lists: isPriced ? sample.map { ListSizes($0, workers: workers) } : nil)
+            let all = try contestants.all(for: collectives)
             for collective in all {
-                for rule in rules { try add(collective, among: all.count, workers: workers, by: rule) }
+                for rule in rules {
+                    try add(collective, among: all.count, workers: workers, by: rule, lists: contestants.lists)
+                }
             }
         }
         notes = notes.distinct
@@ -250,20 +228,23 @@ struct CollectivePlan {
 
     /// Adds a part for each network. A default codec that does not fit into memory gets a note instead.
     private mutating func add(
-        _ contestant: SweptCollective, among contestants: Int, workers: Int, by rule: PlacementRule
+        _ collective: SweptCollective, among contestants: Int, workers: Int, by rule: PlacementRule, lists: ListSizes?
     )
         throws(InputError)
     {
-        let mayBePriced = request.clock == .virtual && request.timelineEvents == 0 && ExchangePricing.suits(contestant)
+        let mayBePriced = request.clock == .virtual && request.timelineEvents == 0 && ExchangePricing.suits(collective)
         let sharedPricing = ExchangePricing()
         let option = "\(Setting.algorithm)"
         let sizeSource = gradient.paths.first ?? "-e"
         let freeBytes = request.freeBytes ?? .max
         for network in networks {
-            let collective = try routed(contestant, workers: workers, over: network)
             let placement = try place(ranks: collective.ranks(workers: workers), by: rule)
             if let placement { addNotes(on: placement, workers: workers) }
             var sweep = try sweep(of: collective, workers: workers, on: placement, over: network)
+            if case .allReduce(let algorithm) = collective { sweep.lists = lists?.programs(of: .flat(algorithm)) }
+            if collective.codec == nil, let groups = sweep.hierarchy {
+                sweep.lists = lists?.programs(of: .hierarchical(groups))
+            }
             // `prepare` builds the gossip graph, on which the memory depends. It also allocates the codec, so a sweep
             // with a codec is prepared only after a first check of the memory.
             if collective.codec == nil { try sweep.prepare(at: option) }
@@ -296,6 +277,9 @@ struct CollectivePlan {
             part.errorLimit = ErrorLimit(request.maxError)
             part.comparesPlacements = request.comparesPlacements
             if request.asksForChoice && request.clock.isModel { part.bitsPerSecond = network.namedBandwidth }
+            if networks.contains(where: { $0.latencySeconds != network.latencySeconds }) {
+                part.latencySeconds = network.latencySeconds
+            }
             parts.append(part)
         }
     }

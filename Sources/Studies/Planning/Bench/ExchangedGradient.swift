@@ -48,6 +48,10 @@ struct ExchangedGradient {
     private static let leastShareIn16Bits = 0.95
 
     init(_ request: BenchmarkRequest) throws(InputError) {
+        if let given = request.gradients {
+            (numbers, shapes) = given
+            return
+        }
         if let input = try request.inputWithoutFile() {
             // Only random numbers can have any size.
             if input.isShared { try request.refuseSizes(besides: input.name) }

@@ -64,27 +64,22 @@ struct TensorComparison: PlannedBenchmark {
         var totals = byCodec.map(CodecTotal.init)
         try addTrainingErrors(to: &totals, of: measured, in: harness)
         let rows = measured.indices.flatMap { tensor in byCodec.map { $0[tensor] } }
-        // Advice needs all tensors.
-        let choices = harness.isComplete ? CodecChoices(totals, largestError: plan.request.maxError) : nil
+        let findings = CodecFindings(totals, largestError: plan.request.maxError)
         // With an error limit, show the worst tensors instead of the speeds. There is no room for both in 80 columns.
         let showsWorst = plan.request.maxError != nil && measured.count > 1
-        let showsRatio = totals.allSatisfy { $0.configuration.description.count <= 30 }
-        let fields = showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.tensorFields(showsRatio: showsRatio)
+        let fields = showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.fields
         let contest = contest(byCodec)
-        result.answer = choices?.answer ?? []
+        result.answer = findings.answer
         let table = TextTable(totals, fields).rendered(width: nil)
-        let extras = CodecExtras(table: table, totals: totals, choices: choices)
-        result.extras = extras.inOrder(mayOmitCodecs: plan.request.codecs.isEmpty)
+        if plan.request.codecs.isEmpty { result.extras = findings.extras(in: table) }
         result.tables =
-            heading(totals[0], of: measured, showsWorst: showsWorst, showsRatio: showsRatio)
-            + table + CodecTotal.copyLine(totals)
-        result.tables += choices?.text(of: measured.count == 1 ? "the tensor" : "the tensors") ?? ""
+            heading(totals[0], of: measured, showsWorst: showsWorst) + table + CodecTotal.copyLine(totals)
+            + CodecFindings.nextStep
         if plan.request.isDetailed && harness.isComplete { result.tables += BenchmarkResult.text(of: contest.lines) }
         if plan.request.isDetailed { result.tables += "\n" + TextTable(rows, CodecRow.ofTensors).rendered() }
-        result.body = result.body.merging([
+        result.body = result.body.merging(findings.json).merging([
             "placement": placement, "workers": plan.workers, "totals": contest.judging(totals),
-            "skipped": skipped + unusable, "choices": choices?.all ?? [],
-            "smallestCodec": choices?.smallest?.configuration.description,
+            "skipped": skipped + unusable,
         ])
         return (rows, result)
     }
@@ -120,16 +115,13 @@ struct TensorComparison: PlannedBenchmark {
         }
     }
 
-    private func heading(_ total: CodecTotal, of tensors: [StoredTensor], showsWorst: Bool, showsRatio: Bool) -> String
-    {
+    private func heading(_ total: CodecTotal, of tensors: [StoredTensor], showsWorst: Bool) -> String {
         let types = Set(tensors.map(\.type.description)).sorted().listed("and")
-        let ratioLegend = showsRatio ? "ratio: to that size; " : ""
-        let speedLegend = "encode, decode: GB/s of float32\(plan.workers > 1 ? " per worker" : "")"
-        let more = showsWorst ? "worst: the largest error of a tensor" : ratioLegend + speedLegend
-        return """
-            \(Quantity.plural(tensors.count, "tensor")), \(Quantity.bytes(total.storedBytes)) as \(types). bits: per \
-            value; \(more); error: |Q(y) - y|^2 / |y|^2, tensor by tensor; train: the error in a step of training
-            """.wrapped() + "\n"
+        let ofWorst = "bits: per value; error: |Q(y) - y|^2 / |y|^2; worst: the largest error of a tensor"
+        let legend = showsWorst ? ofWorst : "ratio: to that size; " + CodecTotal.legend(workers: plan.workers)
+        return
+            "\(Quantity.plural(tensors.count, "tensor")), \(Quantity.bytes(total.storedBytes)) as \(types). \(legend)"
+            .wrapped() + "\n"
     }
 
     /// Measures every codec on every tensor. If any codec refuses a tensor, that tensor is dropped for all codecs, so
@@ -173,12 +165,8 @@ struct TensorComparison: PlannedBenchmark {
             } catch let refusal as CodecConfiguration.Refusal { faults.append((tensor.name, refusal.error)) }
         }
         if faults.count == tensors.count { throw faults[0].error }
-        // Add rounds for the codecs whose times are too noisy to decide the answer.
-        func undecided() -> [Int] {
-            let choices = CodecChoices(rows.map(CodecTotal.init), largestError: plan.request.maxError)
-            let undecidedCodecs = rows.indices.filter { choices.isUndecided(plan.configurations[$0]) }
-            return Set(undecidedCodecs + (plan.request.isDetailed ? contest(rows).undecided : [])).sorted()
-        }
+        // Codecs whose times are too noisy to name the fastest get further rounds.
+        func undecided() -> [Int] { contest(rows).undecided }
         try harness.measureFurther(undecided) { codecs, _ in
             for (position, index) in measuredTensors.enumerated() {
                 _ = try bench.load(tensors[index], from: file.file(of: tensors[index]))

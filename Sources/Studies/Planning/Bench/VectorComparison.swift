@@ -51,11 +51,6 @@ struct VectorComparison: PlannedBenchmark {
         placement = placed.placements[0]
         notes = placed.notes + request.notesOnTime(bytes: largest, contestants: plan.configurations.count)
         if sizes.last != asked.last { notes.append(BenchmarkRequest.note(onEndOf: sizes)) }
-        if sizes.count > 1, !request.hasSizes, request.codecs.isEmpty, request.maxSeconds == nil {
-            notes.append(
-                "--json, --csv and --details time all codecs at \(sizes.count) sizes, which takes minutes; "
-                    + "-b 4M -e 4M times only the usual size")
-        }
     }
 
     func measure(in harness: inout BenchHarness) throws -> (rows: [any BenchRow], result: BenchmarkResult) {
@@ -63,27 +58,21 @@ struct VectorComparison: PlannedBenchmark {
         let rows = try rows(on: WorkerTeam(placement: placement), &harness)
         let ofLargest = rows.filter { $0.bytes == rows.map(\.bytes).max() }
         let totals = ofLargest.map { CodecTotal([$0]) }
-        // Advice needs all codecs.
-        let choices = harness.isComplete ? CodecChoices(totals, largestError: plan.request.maxError) : nil
-        let shown = isDetailed ? rows : ofLargest
+        let findings = CodecFindings(totals, largestError: plan.request.maxError)
         var result = BenchmarkResult()
-        result.answer = choices?.answer ?? []
+        result.answer = findings.answer
         if let bytes = ofLargest.first?.bytes {
-            let table = tables(shown, isDetailed: isDetailed)
-            let extras = CodecExtras(table: table, totals: totals, choices: choices)
-            result.extras = extras.inOrder(mayOmitCodecs: plan.request.codecs.isEmpty)
+            let table = isDetailed ? details(rows) : TextTable(totals, CodecTotal.fields).rendered(width: nil)
+            if plan.request.codecs.isEmpty { result.extras = findings.extras(in: table) }
             result.tables =
-                heading(bytes: bytes, isDetailed: isDetailed) + table
-                + CodecTotal.copyLine(totals) + (choices?.text(of: "a vector of \(Quantity.bytes(largest))") ?? "")
+                heading(bytes: bytes, isDetailed: isDetailed) + table + CodecTotal.copyLine(totals)
+                + CodecFindings.nextStep
             if isDetailed && harness.isComplete {
                 result.tables += BenchmarkResult.text(of: contest(rows.map(\.outcome)).lines)
             }
         }
         result.warnings = inputWarnings
-        result.body = [
-            "input": input.name, "placement": placement, "workers": plan.workers, "choices": choices?.all ?? [],
-            "smallestCodec": choices?.smallest?.configuration.description,
-        ]
+        result.body = findings.json.merging(["input": input.name, "placement": placement, "workers": plan.workers])
         result.seed = plan.seed
         return (contest(rows.map(\.outcome)).judging(rows), result)
     }
@@ -105,17 +94,14 @@ struct VectorComparison: PlannedBenchmark {
         ]
     }
 
-    private func tables(_ rows: [CodecRow], isDetailed: Bool) -> String {
-        guard isDetailed else { return TextTable(rows, CodecRow.outline).rendered(width: nil) }
-        return TextTable(rows, CodecRow.speedFields).rendered() + "\n" + TextTable(rows, CodecRow.errors).rendered()
+    private func details(_ rows: [CodecRow]) -> String {
+        TextTable(rows, CodecRow.speedFields).rendered() + "\n" + TextTable(rows, CodecRow.errors).rendered()
     }
 
     private func heading(bytes: Int, isDetailed: Bool) -> String {
         guard isDetailed else {
-            return """
-                vectors of \(Quantity.bytes(bytes)), input \(input.name.printable). encode, decode: GB/s of floats\
-                \(plan.workers > 1 ? " per worker" : ""); error: |Q(y) - y|^2 / |y|^2
-                """.wrapped() + "\n"
+            let subject = "vectors of \(Quantity.bytes(bytes)), input \(input.name.printable)"
+            return "\(subject). \(CodecTotal.legend(workers: plan.workers))".wrapped() + "\n"
         }
         let place = placement.workers[0].cpu.map { "on CPU \($0)" } ?? "not pinned"
         let workers = plan.workers > 1 ? "\(plan.workers) workers at once, rates per worker" : "one worker \(place)"
@@ -134,16 +120,8 @@ struct VectorComparison: PlannedBenchmark {
         var outcomes = try bench.run(sweeps, of: input, in: &harness) { configuration, body in
             if let fault = try configuration.refusal(at: input.name, body) { throw fault }
         }
-        // The measurements that are too noisy to decide the answer get further rounds. The answer is about the largest
-        // size. Only --details also names the fastest codec of each size.
-        func undecided() -> [Int] {
-            let all = outcomes.compactMap(\.self)
-            let ofLargestSize = all.indices.suffix(plan.configurations.count)
-            let totals = ofLargestSize.map { CodecTotal([CodecRow(outcome: all[$0], tensor: nil)]) }
-            let choices = CodecChoices(totals, largestError: plan.request.maxError)
-            let undecidedCases = ofLargestSize.filter { choices.isUndecided(all[$0].configuration) }
-            return Set(undecidedCases + (plan.request.isDetailed ? contest(all).undecided : [])).sorted()
-        }
+        // Measurements that are too noisy to name the fastest codec get further rounds.
+        func undecided() -> [Int] { contest(outcomes.compactMap(\.self)).undecided }
         try harness.measureFurther(undecided) { cases, _ in
             for index in cases {
                 guard var outcome = outcomes[index] else { continue }

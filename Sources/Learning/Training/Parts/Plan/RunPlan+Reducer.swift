@@ -19,12 +19,14 @@ extension RunPlan {
         case .codec?: return try meanThroughOptionalCodec(exchange.codec!)
         case .byzantine?, .aggregate?: return try robustMean(askedFor: asked[0])
         case .overlap?, .layerwise?: return try layerwiseSum(askedFor: asked[0])
-        case _ where exchange.collective == Pattern.allGather.rawValue && !needsServers:
+        case _ where namesAllGather && !needsServers:
             // The all-gather sends encoded messages, so it gets the codec that changes nothing.
             return try compressedMean(CodecConfiguration(parsing: "identity"), hasFeedback: false)
         default: return try losslessReducer(needsServers: needsServers, parts: parts)
         }
     }
+
+    private var namesAllGather: Bool { ExchangeRoute.gathering.contains { $0.name == options.exchange.collective } }
 
     private func robustMean(askedFor setting: Setting) throws(InputError) -> RobustMean {
         if let other = options.exchange.collective, other != AllReduceAlgorithm.parameterServer.rawValue {
@@ -52,7 +54,7 @@ extension RunPlan {
         guard omitsZeros else { return plain }
         guard let coded = CompressedCollective(rawValue: plain.name) else {
             // The other collectives run no codec.
-            plain.pricesLists = hasPorts && nonzeroSample?.hasShorterLists == true
+            plain.pricesLists = hasPorts && nonzeroSample?.hasShorterLists != false
             return plain
         }
         // Between threads, encoding takes longer than sending the zeros, and the ring gives the same bits either way.
@@ -80,7 +82,7 @@ extension RunPlan {
     func plainSum(parts: Int = 1) throws(InputError) -> PlainSum {
         // If the options name no collective, a modelled network gets the one that is fastest on it.
         if let cost = networkOfChoice {
-            return PlainSum(fastestSum(over: cost, parts: parts), isChosen: true, for: self)
+            return PlainSum(try fastestSum(over: cost, parts: parts), isChosen: true, for: self)
         }
         if let hierarchy = try hierarchy() { return PlainSum(.hierarchical(hierarchy), for: self) }
         return PlainSum(.flat(try allReduce()), for: self)
@@ -96,7 +98,7 @@ extension RunPlan {
     /// Creates a mean that compresses vectors with `codec`, and uses the collective that the options name.
     ///
     /// The default collective is the first of `collectives`. If these include `natural`, a given codec takes its
-    /// `usualRoute`, and all plain AllReduces are supported, too. If the options name an unsupported collective,
+    /// `usualRoute` or the fastest like it, and all plain AllReduces are supported, too. If the options name an unsupported collective,
     /// `insteadOfOthers` is appended to the error.
     func compressedMean(
         _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
@@ -109,24 +111,42 @@ extension RunPlan {
                 return try CompressedMean(
                     codec, by: .hierarchical(name: Hierarchy.name), in: hierarchy, hasFeedback: hasFeedback, for: self)
             }
-            routes.append(.allGather)
+            routes += ExchangeRoute.gathering
             if codec.isSummable {
                 // `direct` needs shared memory, which a modelled clock does not have.
                 let plain = AllReduceAlgorithm.allCases.filter { $0 != .direct || !options.clock.kind.isModel }
                 routes += plain.map(ExchangeRoute.summed)
             }
-            if options.exchange.codec != nil { fallback = try codec.usualRoute(shapes: problem.parameterShapes).route }
+            if options.exchange.codec != nil {
+                let usual = try codec.usualRoute(shapes: problem.parameterShapes)
+                fallback = usual.route
+                if let cost = networkOfChoice, codec.isSummable || usual.route == .allGather {
+                    return try fastestMean(with: usual.codec, hasFeedback: hasFeedback, over: cost)
+                }
+            }
         }
         let name = try collectiveName(among: routes.map(\.name), or: insteadOfOthers)
         return try CompressedMean(
             codec, by: routes.first { $0.name == name } ?? fallback, hasFeedback: hasFeedback, for: self)
     }
 
+    /// The fastest exchange of a codec whose messages are added or gathered. All these give one mean, up to rounding.
+    private func fastestMean(with codec: CodecConfiguration, hasFeedback: Bool, over cost: NetworkCost)
+        throws(InputError) -> CompressedMean
+    {
+        let count = problem.parameterCount
+        let all = try Exchange.all(with: codec, count: count, hasFeedback: false, workers: workers, over: cost)
+        let best = try cluster(over: cost).fastest(among: all.filter(mayChoose), for: Workload(count: count)).exchange
+        let groups: Hierarchy? = if case .hierarchical(let groups)? = best.sum { groups } else { nil }
+        return try CompressedMean(
+            codec, by: best.compressed!.route, in: groups, hasFeedback: hasFeedback, isChosen: true, for: self)
+    }
+
     /// The problem, if ranks take sparse steps whose gradients go through `mean`.
     func listedRows(through mean: CompressedMean) throws(InputError) -> (any ListsGradients)? {
         // The codec compresses a penalty, too. A lazy optimizer would step the zeros that a message has.
         guard mean.codec.readsLists, let shape = capabilities.listedRows?.listShape, shape.penalty == 0,
-            !options.stepRule.optimizer.isLazy
+            !options.stepRule.optimizer.isLazy, mean.scheme.codedGroups == nil
         else { return nil }
         let chunks = mean.collective.pattern?.chunks(workers: workers) ?? 1
         let codec = try mean.codec.makeCodec(count: max(1, problem.parameterCount / chunks))
@@ -151,7 +171,7 @@ extension RunPlan {
         let dense = try reducer()
         let isModelled = options.clock.kind.isModel
         let mayList = !options.exchange.sendsZeros && (!timesNonzeros || dense.isExact)
-        guard mayList, reducerSettings.isEmpty, options.exchange.collective != Pattern.allGather.rawValue else {
+        guard mayList, reducerSettings.isEmpty, !namesAllGather else {
             return dense
         }
         let plain = try plainSum()

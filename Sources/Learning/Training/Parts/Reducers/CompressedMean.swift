@@ -11,7 +11,7 @@ internal import SwitchModel
 
 /// A codec, and the collective that averages compressed vectors.
 struct CompressedMean: Reducer {
-    private let scheme: CompressedExchange
+    let scheme: CompressedExchange
     var collective: CompressedCollective { scheme.route.collective }
     var codec: CodecConfiguration { scheme.codec }
     var hasFeedback: Bool { scheme.hasFeedback }
@@ -92,15 +92,19 @@ struct CompressedMean: Reducer {
     private func shape(isPush: Bool, then laterPrograms: [any RankPrograms]) -> ExchangeShape {
         var shape = ExchangeShape(name: scheme.route.name, pattern: scheme.route.pattern)
         shape.chosenCollective = isChosen ? scheme.route.name : nil
-        if case .hierarchical = scheme.route { shape.pairs = 2 * plan.workers }
+        if case .hierarchical = scheme.route { shape.pairs = (scheme.codedGroups?.groups.count ?? 2) * plan.workers }
         shape.bytes = (try? newAverage(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
         shape.varies = true
-        let chunks = collective.pattern?.chunks(workers: plan.workers) ?? 1
+        let chunks = scheme.codedGroups?.workers ?? collective.pattern?.chunks(workers: plan.workers) ?? 1
         let longestChunk = (elements + chunks - 1) / chunks
         shape.coding = MessageCoding(codec: codec, length: longestChunk, hasFeedback: hasFeedback)
-        // The other collectives encode a sum of decoded vectors again.
-        shape.coding?.hasTwoStages = collective != .natural
+        shape.coding?.hasTwoStages = scheme.stages > 1
         shape.programs = { worker, coding in
+            if worker == nil, !isPush, let algorithm = AllReduceAlgorithm(rawValue: scheme.route.name),
+                let lists = plan.listSizes
+            {
+                return [lists.programs(of: .flat(algorithm))]
+            }
             guard let average = worker?.average ?? (try? newAverage(rank: 0)) else { return laterPrograms }
             let programs = average.programs(
                 isPush: isPush, codecSecondsPerMegabyte: coding.secondsPerMegabyte, factors: coding.factors,

@@ -32,7 +32,7 @@ struct LayerwiseSum: Reducer, Reduction {
     var exchange: ExchangeShape {
         var shape = whole.exchange
         let layers = ranges.compactMap { whole.shape(elements: $0.count).programs }
-        if !layers.isEmpty { shape.programs = { worker, coding in layers.flatMap { $0(worker, coding) } } }
+        if !layers.isEmpty { shape.programs = { worker, coding in layers.flatMap { $0(worker, coding) ?? [] } } }
         shape.computeShares = shares
         shape.note = "\(ranges.count) layers are exchanged one by one, \(overlaps ? "during" : "after") backpropagation"
         return shape

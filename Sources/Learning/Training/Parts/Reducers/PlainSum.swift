@@ -12,7 +12,7 @@ struct PlainSum: Reducer, Reduction {
     let isChosen: Bool
     /// Whether a modelled clock charges for the nonzeros of each message, if their list is shorter.
     var pricesLists = false
-    private let elements: Int
+    private let plan: RunPlan
     /// The number of workers, N.
     let terms: Int
     var isExact: Bool { true }
@@ -20,7 +20,7 @@ struct PlainSum: Reducer, Reduction {
     init(_ collective: SumCollective, isChosen: Bool = false, for plan: RunPlan) {
         self.collective = collective
         self.isChosen = isChosen
-        elements = plan.problem.parameterCount
+        self.plan = plan
         terms = plan.workers
     }
 
@@ -29,13 +29,12 @@ struct PlainSum: Reducer, Reduction {
     func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
 
     var exchange: ExchangeShape {
-        var shape = shape(elements: elements)
+        var shape = shape(elements: plan.problem.parameterCount)
         shape.chosenCollective = isChosen ? name : nil
         if pricesLists {
             shape.varies = true
             shape.sendsLists = true
-            // The sizes of lists cannot be predicted.
-            shape.programs = nil
+            shape.programs = { [plan, collective] _, _ in plan.listSizes.map { [$0.programs(of: collective)] } }
         }
         return shape
     }

@@ -183,7 +183,7 @@ public enum EvaluatedParameters: Sendable {
     /// Whether a step is one worker's update; otherwise it is an iteration of all workers.
     package var countsUpdates: Bool { self == .window || self == .windows }
     /// Whether the run's model is the mean of the workers' models.
-    var isMean: Bool { self == .mean || self == .windows }
+    package var isMean: Bool { self == .mean || self == .windows }
 }
 
 /// The kind of steps for which the step size `auto` is computed.

@@ -1,6 +1,6 @@
 // Predicts the time of many iterations from a simulation of the first ones.
 
-package import SwitchModel
+internal import SwitchModel
 
 extension IterationPrograms {
     /// The seconds that `iterations` iterations take, from a common start until the last rank has finished.
@@ -24,8 +24,7 @@ extension IterationPrograms {
     ///
     /// If all workers are equally fast (`areAlike`) and finish the first iteration together, all iterations take the
     /// same time, so only one is simulated.
-    package func steady(over cost: NetworkCost, iterations: Int, areAlike: Bool) -> (seconds: Double, megabytes: Double)
-    {
+    func steady(over cost: NetworkCost, iterations: Int, areAlike: Bool) -> (seconds: Double, megabytes: Double) {
         if areAlike {
             let first = timeline(1, cost)
             let finishTogether = first.programsEnd - first.firstProgramEnd <= 1e-6 * first.programsEnd

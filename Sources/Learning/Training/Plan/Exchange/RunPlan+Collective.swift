@@ -84,7 +84,9 @@ extension RunPlan {
     /// Default: `direct` in shared memory, the fastest one on a modelled clock, and the ring across processes. Throws
     /// if the name is unknown, or if `direct` is requested on a modelled clock.
     public func allReduce() throws(InputError) -> AllReduceAlgorithm {
-        if let cost = networkOfChoice, case .flat(let fastest) = fastestSum(over: cost, isFlat: true) { return fastest }
+        if let cost = networkOfChoice, case .flat(let fastest) = try fastestSum(over: cost, isFlat: true) {
+            return fastest
+        }
         let isModelled = options.clock.kind.isModel
         let sharesMemory = !isModelled && options.clock.processes == nil
         let algorithm = try collective(of: AllReduceAlgorithm.allCases, default: sharesMemory ? .direct : .ring)

@@ -52,8 +52,10 @@ package struct CallFields: Sendable {
             seed = key
             rank = label
             number = Int(truncatingIfNeeded: step)
-        case .decode(let message, let vector):
+        case .decode(let message, let vector, let draw, let step):
             kind = .decode
+            seed = draw
+            number = Int(truncatingIfNeeded: step)
             values = vector.address
             count = vector.count
             bytes = message.address

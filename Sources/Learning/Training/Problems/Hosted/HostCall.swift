@@ -29,7 +29,7 @@ package enum HostCall {
     /// optimizer resets its state whenever `resets` changes.
     case step(x: Memory, gradient: Memory, first: Int, resets: Int, stepSize: Float, share: Float)
     case encode(vector: Memory, room: Memory, seed: UInt64, rank: Int, step: UInt64)
-    case decode(message: Memory, vector: Memory)
+    case decode(message: Memory, vector: Memory, seed: UInt64, step: UInt64)
     case stepSizes(first: Int, sizes: Memory)
     /// Starts a rank of the host's algorithm. `weight` is N times the rank's share of all rows.
     case start(
@@ -98,7 +98,7 @@ package struct HostAnswer: Sendable {
     var drops: Bool { if case .drop = operation { true } else { false } }
     /// The length of the encoded message, in answer to `encode`.
     var messageBytes = 0
-    /// The time that the host's own function took, in answer to `encode` and `decode`; 0 if the host does not say.
+    /// The time that the host's own function took, in answer to `encode` and `decode`. Default: since it took the call.
     var ownSeconds = 0.0
     /// The answer to a call that asks a yes-or-no question.
     package var isYes = false

@@ -43,6 +43,8 @@ final class HostLink: Sendable {
     /// The numbers of the live instances, the lowest of these, and the number for the next instance.
     private let instances = Locked((live: Set<UInt64>(), oldest: UInt64(0), next: UInt64(0)))
     /// The total time of the counted calls, and the part of it that the host's own functions took.
+    /// For a codec whose messages add up: their floats, by the length of the vector.
+    private let floatsByCount = Locked([Int: Int]())
     private let seconds = Locked((all: 0.0, own: 0.0))
 
     init(part: Int, queue: RequestQueue, problem: HostedProblem?) {
@@ -69,5 +71,14 @@ final class HostLink: Sendable {
             return all.next - 1
         }
         return Instance(self, number)
+    }
+
+    var ownSeconds: Double { seconds.withLock { $0.own } }
+
+    /// `ask` is called unless the answer for vectors of `count` floats is known.
+    func summedFloats(for count: Int, ask: () -> Int) -> Int {
+        let floats = floatsByCount.withLock { $0[count] } ?? ask()
+        floatsByCount.withLock { $0[count] = floats }
+        return floats
     }
 }

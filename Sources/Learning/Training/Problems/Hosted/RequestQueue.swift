@@ -67,7 +67,7 @@ package final class RequestQueue: Sendable {
 
     private struct State {
         var waiting: [(request: HostRequest, asker: Asker)] = []
-        var taken: [(request: HostRequest, asker: Asker, thread: UInt)] = []
+        var taken: [(request: HostRequest, asker: Asker, thread: UInt, since: UInt64)] = []
         var lastID: UInt64 = 0
         var isCancelled = false
     }
@@ -153,7 +153,7 @@ package final class RequestQueue: Sendable {
     /// Notes the ranges that the host has written to the gradient of request `id`. Each pair of numbers is the first
     /// index and the length of a range.
     package func list(_ pairs: UnsafeBufferPointer<Int64>, for id: UInt64) throws(InputError) {
-        let (request, asker, _) = try state.withLock { state throws(InputError) in
+        let (request, asker, _, _) = try state.withLock { state throws(InputError) in
             state.taken[try Self.index(of: id, in: state)]
         }
         guard let end = request.listableLength else {
@@ -179,7 +179,7 @@ package final class RequestQueue: Sendable {
                 let index = state.waiting.firstIndex { lane == .all || lane == .worker($0.request.minibatch?.worker) }
                 guard let index else { return nil }
                 let (request, asker) = state.waiting.remove(at: index)
-                state.taken.append((request, asker, thread))
+                state.taken.append((request, asker, thread, monotonicNanoseconds()))
                 return .request(request)
             }
             if let taken { return taken }
@@ -192,15 +192,21 @@ package final class RequestQueue: Sendable {
     /// Delivers the host's reply. Throws if the request was not taken, was already answered, or needs another kind of
     /// reply.
     package func reply(to id: UInt64, with reply: Reply) throws(InputError) {
-        let (asker, isCancelled) = try state.withLock { state throws(InputError) in
+        let now = monotonicNanoseconds()
+        let (taken, isCancelled) = try state.withLock { state throws(InputError) in
             let index = try Self.index(of: id, in: state)
             let expected = Reply.name(for: state.taken[index].request.kind)
             guard state.isCancelled || reply.name == expected else {
                 throw InputError(at: "request \(id)", found: reply.name, expected: expected)
             }
-            return (state.taken.remove(at: index).asker, state.isCancelled)
+            return (state.taken.remove(at: index), state.isCancelled)
         }
-        asker.resume(with: isCancelled ? nil : reply)
+        var reply = reply
+        if case .answer(var answer) = reply, answer.ownSeconds == 0 {
+            answer.ownSeconds = Double(now - min(now, taken.since)) / 1e9
+            reply = .answer(answer)
+        }
+        taken.asker.resume(with: isCancelled ? nil : reply)
     }
 
     /// Keeps the pages of a taken request's x and gradient mapped. The result is empty unless the request is for a

@@ -39,6 +39,17 @@ extension RankPlan {
         return record
     }
 
+    /// Nil unless the workers' models `haveDiffered` at an evaluation, or are averaged only now and then.
+    func meanExchange(haveDiffered: Bool) -> MeanExchange? {
+        let facts = run.options.algorithm.facts
+        guard let cost = run.options.clock.kind.cost, run.workers > 1, facts.evaluates.isMean,
+            haveDiffered || exchange.period > 1, !run.options.attached.isTrial,
+            let seconds = try? run.secondsOfMean(
+                over: cost, listing: facts.averaged != nil && run.omitsZeros ? exchange.period : nil)
+        else { return nil }
+        return MeanExchange(seconds: seconds, period: facts.averaged == nil ? nil : exchange.period)
+    }
+
     /// Why runs with the same seed differ (nil if they do not), and whether the seed determines their timing.
     func variation(_ exchange: RunRecord.Exchange) -> (variesBy: RunRecord.Variation?, hasExactTime: Bool) {
         let wasMeasured = exchange.computeWasMeasured || exchange.codecTime == CodecTime.measured.description

@@ -16,6 +16,8 @@ struct ExchangeTally {
             steps: Int(state.updates), compute: group.local.compute, coding: coded,
             modelledSeconds: group.local.schedule?.modelledSeconds, worker: workers[0])
         exchange.note = plan.algorithm.warning(about: models) ?? plan.exchange.note
+        exchange.meanExchange = plan.meanExchange(
+            haveDiffered: state.points.contains { ($0.consensusDistance ?? 0) > 0 })
         let unconvergedSteps = workers.reduce(0) { $0 + $1.unconvergedSteps }
         if unconvergedSteps > 0 {
             let warning = "the aggregate had not converged in \(unconvergedSteps) of \(state.updates) steps"

@@ -88,18 +88,6 @@ struct CodecRow: BenchRow {
         .number("break-even", unit: "GB/s") { $0.breakEven > 0 ? gigabytes($0.breakEven) : "-" }
     }
 
-    /// The short table of vectors.
-    static var outline: [TableField<Self>] {
-        [
-            .text("codec") { $0.outcome.configuration.description },
-            .number("ratio") { Quantity.number($0.ratio, digits: 3) },
-            .number("encode") { shortGigabytes($0.rate($0.speed.encode)) },
-            .number("decode") { shortGigabytes($0.rate($0.speed.decode)) },
-            .number("error", width: 8) { Quantity.number($0.relativeError, digits: 2) },
-            .text("bias") { $0.outcome.isUnbiased ? "no" : "yes" },
-        ]
-    }
-
     /// The first table of `--details` for vectors.
     static var speedFields: [TableField<Self>] {
         func times(_ name: String, _ samples: @escaping @Sendable (Self) -> Samples) -> [TableField<Self>] {

@@ -1,7 +1,6 @@
 // Adds up the results of one codec over tensors, for `relaxed bench codecs`. The main thread uses this code.
 
 import Benchmarks
-import Collectives
 import Compression
 import Datasets
 import Measurement
@@ -18,10 +17,7 @@ struct CodecTotal: JSONRecord {
     let relativeError: Double
     /// The largest relative error of a tensor, and that tensor's name. A vector has no name.
     let worst: (error: Double, tensor: String?)
-    /// The largest relative error of a tensor, ignoring tiny tensors. A tensor is tiny if it has less than 0.1% of all
-    /// values. If the tiny tensors together have more than 5% of the values, none is ignored.
-    let worstOfLarge: Double
-    /// The error of a compressed training step (see `TrainingError`); nil if it was not measured.
+    /// The error of a compressed training step; nil if it was not measured.
     var trainingError: Double?
     /// The median times of the tensors, summed over all tensors.
     let seconds: (encode: Double, decode: Double, copy: Double)
@@ -50,18 +46,15 @@ struct CodecTotal: JSONRecord {
         relativeError = error == 0 ? 0 : error / sum(\.accuracy.squaredNorm)
         let errors = rows.map { (error: $0.outcome.relativeError, tensor: $0.tensor?.name) }
         worst = errors.max { $0.error < $1.error } ?? (0, nil)
-        let large = outcomes.filter { [count] outcome in 1_000 * outcome.count >= count }
-        let largeCount = large.reduce(0) { $0 + $1.count }
-        let largeOnesHave95Percent = 20 * largeCount >= 19 * count
-        worstOfLarge = largeOnesHave95Percent ? large.map(\.relativeError).max() ?? 0 : worst.error
         seconds = (sum(\.speed.encode.p50Seconds), sum(\.speed.decode.p50Seconds), sum(\.speed.copy.p50Seconds))
     }
 
     var bitsPerValue: Double { 8 * encodedBytes / Double(count) }
-    /// The mean of the encoding and decoding time per megabyte of floats. A modelled clock charges one time for both.
-    var codecTime: CodecTime {
-        .perMegabyte(seconds: (seconds.encode + seconds.decode) / 2 / (Double(4 * count) / 1e6))
+    /// The bandwidth below which a transfer takes less time with the codec than without it; 0 if it never does.
+    var breakEvenBytesPerSecond: Double {
+        max(0, Double(storedBytes) - encodedBytes) / (seconds.encode + seconds.decode)
     }
+    var breakEvenText: String { Quantity.bitRate(8 * breakEvenBytesPerSecond) }
     private var ratio: Double { Double(storedBytes) / encodedBytes }
     private func rate(_ seconds: Double) -> Double { Double(4 * count) / seconds }
 
@@ -73,33 +66,31 @@ struct CodecTotal: JSONRecord {
             "worstError": worst.error, "worstTensor": worst.tensor, "trainingError": trainingError,
             "encodeBytesPerSecond": rate(seconds.encode), "decodeBytesPerSecond": rate(seconds.decode),
             "copyBytesPerSecond": rate(seconds.copy), "jointCopyBytesPerSecond": Double(workers) * rate(seconds.copy),
-            "breakEvenBytesPerSecond": max(0, Double(storedBytes) - encodedBytes) / (seconds.encode + seconds.decode),
+            "breakEvenBytesPerSecond": breakEvenBytesPerSecond,
         ]
     }
 
+    private static var codecField: TableField<Self> { .text("codec") { $0.configuration.description } }
+    private static var bitsField: TableField<Self> { .number("bits") { Quantity.fixed($0.bitsPerValue, decimals: 2) } }
+    private static var errorField: TableField<Self> {
+        .number("error") { Quantity.number($0.relativeError, digits: 2) }
+    }
+
+    /// The usual columns, and what they mean.
     static var fields: [TableField<Self>] {
         [
-            .text("codec") { $0.configuration.description },
-            .number("bits") { Quantity.fixed($0.bitsPerValue, decimals: 2) },
-            .number("ratio") { Quantity.number($0.ratio, digits: 3) },
+            codecField, .number("ratio") { Quantity.number($0.ratio, digits: 3) },
             .number("encode") { CodecRow.shortGigabytes($0.rate($0.seconds.encode)) },
-            .number("decode") { CodecRow.shortGigabytes($0.rate($0.seconds.decode)) },
-            .number("error") { Quantity.number($0.relativeError, digits: 2) },
+            .number("decode") { CodecRow.shortGigabytes($0.rate($0.seconds.decode)) }, errorField,
+            .number("pays") {
+                $0.breakEvenBytesPerSecond > 0 ? Quantity.number(8e-9 * $0.breakEvenBytesPerSecond, digits: 2) : "-"
+            },
         ]
     }
 
-    private static var trainingField: TableField<Self> {
-        .number("train") { total in
-            guard let error = total.trainingError else { return "-" }
-            // The column has room for five characters, so 0.0007 becomes 7e-04.
-            return Quantity.number(error, digits: error < 0.01 ? 1 : 2).replacing(/^0\.000(\d)$/) { "\($0.1)e-04" }
-        }
-    }
-
-    /// The usual columns for tensors. Callers drop the ratio when names are long, because it follows from the bits.
-    static func tensorFields(showsRatio: Bool) -> [TableField<Self>] {
-        let ratioColumn = 2
-        return fields.enumerated().filter { showsRatio || $0.offset != ratioColumn }.map(\.element) + [trainingField]
+    static func legend(workers: Int) -> String {
+        "encode, decode: GB/s of float32\(workers > 1 ? " per worker" : ""); error: |Q(y) - y|^2 / |y|^2; "
+            + "pays: the Gbps below which coding saves time"
     }
 
     /// The columns that show each codec's worst tensor. Long names are cut at the start, to fit into 80 columns. Long
@@ -107,13 +98,9 @@ struct CodecTotal: JSONRecord {
     static func errorFields(_ totals: [Self]) -> [TableField<Self>] {
         let longest = totals.map(\.configuration.description.count).max() ?? 0
         // The characters that the other columns leave for the names of the codec and of the tensor.
-        let widthOfBothNames = 45
+        let widthOfBothNames = 52
         let room = max(12, widthOfBothNames - longest)
-        let usual = fields
-        let codecAndBits = [usual[0], usual[1]]
-        let totalError = longest + room <= widthOfBothNames ? [usual[usual.count - 1]] : []
-        return codecAndBits + totalError + [
-            trainingField,
+        return [codecField, bitsField] + (longest + room <= widthOfBothNames ? [errorField] : []) + [
             .number("worst") { Quantity.number($0.worst.error, digits: 2) },
             .text("in tensor") { total in
                 let name = total.worst.error == 0 ? "" : total.worst.tensor ?? ""

@@ -24,7 +24,7 @@ struct CollectiveOutline {
         sweeps = sized.filter { $0.count == sized[0].count }
         barriers = all.map { $0[0] }.filter { $0.algorithm == .barrier }
         namesWorkers = Set(all.map { $0[0].workers }).count > 1
-        namesBandwidths = Set(all.map { $0[0].bitsPerSecond }).count > 1
+        namesBandwidths = Set(all.map { $0[0].network }).count > 1
         hasCodecs = all.contains { $0[0].algorithm.codec != nil }
     }
 
@@ -51,7 +51,7 @@ struct CollectiveOutline {
             .number("messages") { $0.mixing.map { Quantity.plain($0.degree, digits: 3) } ?? "-" },
             .number("round") { Quantity.seconds($0.done.p50Seconds) },
         ]
-        if namesBandwidths { fields.insert(CollectiveRow.bandwidthField, at: 1) }
+        if namesBandwidths { fields.insert(CollectiveRow.networkField, at: 1) }
         let note =
             "N = \(rows[0].workers), vectors of \(Quantity.bytes(rows[0].bytes)). messages: of a worker in a round; round: its "
             + "median time; rho: the share of the disagreement that it leaves; tenfold: the time to reduce the workers' disagreement tenfold"
@@ -123,7 +123,7 @@ struct CollectiveOutline {
     /// Whether `sweep` is the fastest of its worker count and network at the size with this index.
     private func isFastest(_ sweep: [CollectiveRow], atSize index: Int) -> Bool {
         let competitors = sweeps.filter {
-            $0[0].workers == sweep[0].workers && $0[0].bitsPerSecond == sweep[0].bitsPerSecond
+            $0[0].workers == sweep[0].workers && $0[0].network == sweep[0].network
         }
         let fastest = competitors.min { $0[index].done.p50Seconds < $1[index].done.p50Seconds }
         return fastest?[0].algorithm == sweep[0].algorithm
@@ -136,7 +136,7 @@ struct CollectiveOutline {
     private func fields(at sizes: [Int]) -> [TableField<[CollectiveRow]>] {
         var fields: [TableField<[CollectiveRow]>] = [.text("collective") { $0[0].algorithm.label }]
         if namesWorkers { fields.append(.number("N") { "\($0[0].workers)" }) }
-        if namesBandwidths { fields.append(CollectiveRow.bandwidthField.of { $0[0] }) }
+        if namesBandwidths { fields.append(CollectiveRow.networkField.of { $0[0] }) }
         fields += sizes.map { i -> TableField<[CollectiveRow]> in
             .number(Quantity.bytes(sweeps[0][i].bytes)) { Quantity.seconds($0[i].done.p50Seconds) }
         }

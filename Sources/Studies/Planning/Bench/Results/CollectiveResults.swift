@@ -37,7 +37,7 @@ extension CollectiveRow: PlacedBenchRow {
             "slowestRankSeconds": slowest?.seconds, "codec": algorithm.codec?.description, "ratio": compressionRatio,
             "resultRelativeSquaredError": relativeSquaredError,
             "rho": mixing?.rho, "secondsToTenth": secondsToTenth, "sentBytes": sentBytes, "doneSeconds": done,
-            "bitsPerSecond": bitsPerSecond, "isWithinErrorLimit": isWithinErrorLimit,
+            "bitsPerSecond": bitsPerSecond, "latencySeconds": latencySeconds, "isWithinErrorLimit": isWithinErrorLimit,
             "arguments": trainingOptions?.joined(separator: " "),
         ])
     }
@@ -74,9 +74,7 @@ extension CollectiveRow: PlacedBenchRow {
 
     static var workersField: TableField<Self> { .number("N", width: 3) { "\($0.workers)" } }
 
-    static var bandwidthField: TableField<Self> {
-        .number("bandwidth") { $0.bitsPerSecond.map(Quantity.bitRate) ?? "-" }
-    }
+    static var networkField: TableField<Self> { .number("network") { $0.network ?? "-" } }
 
     /// The columns for codecs: the compression ratio, and the error of the result.
     static var codecFields: [TableField<Self>] {

@@ -1,6 +1,6 @@
 // Recommends an exchange for one network and one number of workers. The main thread uses this code.
 
-import Benchmarks
+package import Benchmarks
 import Collectives
 import Compression
 import Measurement
@@ -23,33 +23,38 @@ struct ExchangeChoice: JSONRecord {
     /// The contestants that might be the choice if the times had no noise. If there are none, those that tie with it.
     let rivals: [CollectiveRow]
 
+    /// Times within this factor are a tie.
+    static let tie = 1 + TimeRatio.usualTolerance
+
+    /// The row with the smallest error among those that tie with the fastest. No cheap measure ranks codecs as training
+    /// does, so a gain of a few percent is not worth a larger error.
+    private static func choice(among rows: [CollectiveRow]) -> CollectiveRow? {
+        let least = rows.map(\.done.p50Seconds).min() ?? 0
+        return rows.filter { $0.done.p50Seconds <= tie * least }.mostAccurate
+    }
+
     /// Nil if no row competes.
     init?(among rows: [CollectiveRow]) {
         let exact = rows.filter { $0.algorithm.codec == nil }
-        let plain = exact.isEmpty ? nil : exact[PlainExchange.indexOfFastest(exact.map(\.done.p50Seconds))]
+        let plain = exact.isEmpty ? nil : exact[Cluster.indexOfFastest(exact.map(\.done.p50Seconds))]
         let ranked = ([plain].compactMap(\.self) + rows.filter { $0.algorithm.codec != nil })
             .sorted { $0.done.p50Seconds < $1.done.p50Seconds }
         // A codec has no `entry` unless its error is known to be within the limit.
         let allowed = ranked.filter { $0.entry != nil }
-        guard
-            let recommendation = Recommendation(
-                among: allowed, excluded: ranked.filter { $0.isWithinErrorLimit == false }, seconds: \.done.p50Seconds,
-                error: \.rankedError)
-        else { return nil }
-        best = recommendation.best
-        fasterExcluded = recommendation.fasterExcluded
+        guard let best = Self.choice(among: allowed) else { return nil }
+        self.best = best
+        let excluded = ranked.filter { $0.isWithinErrorLimit == false }
+        fasterExcluded = excluded.filter { Self.tie * $0.done.p50Seconds < allowed[0].done.p50Seconds }.mostAccurate
         let suitingAdam = allowed.filter { $0.algorithm.codec?.hampersAdam != true }
-        let adamRecommendation = Recommendation(
-            among: suitingAdam, excluded: [], seconds: \.done.p50Seconds, error: \.rankedError)
-        forAdam = recommendation.best.algorithm.codec?.hampersAdam == true ? adamRecommendation?.best : nil
+        forAdam = best.algorithm.codec?.hampersAdam == true ? Self.choice(among: suitingAdam) : nil
         self.plain = plain
         half = ranked.first { $0.algorithm.codec?.hasHalfFloats == true }
         baseline = allowed.first { $0.algorithm.codec == nil || $0.sendsInputAsStored }
 
-        let others = allowed.filter { $0.algorithm != recommendation.best.algorithm }
-        let doubtful = others.filter { $0.mayDisplace(recommendation.best, fastest: allowed[0]) }
+        let others = allowed.filter { $0.algorithm != best.algorithm }
+        let doubtful = others.filter { $0.mayDisplace(best, fastest: allowed[0]) }
         let tied = others.filter {
-            $0.done.p50Seconds <= Recommendation<CollectiveRow>.tie * allowed[0].done.p50Seconds
+            $0.done.p50Seconds <= Self.tie * allowed[0].done.p50Seconds
         }
         place = if !doubtful.isEmpty { .undecided } else if tied.isEmpty { .fastest } else { .equal }
         rivals = doubtful.isEmpty ? tied : doubtful
@@ -57,7 +62,8 @@ struct ExchangeChoice: JSONRecord {
 
     var json: JSONObject {
         [
-            "workers": best.workers, "bitsPerSecond": best.bitsPerSecond, "collective": best.algorithm,
+            "workers": best.workers, "bitsPerSecond": best.bitsPerSecond, "latencySeconds": best.latencySeconds,
+            "collective": best.algorithm,
             "givenCodec": best.algorithm.codec?.description,
             "algorithm": best.exchange?.algorithm ?? "gradient-aggregation",
             "arguments": best.trainingOptions?.joined(separator: " "),
@@ -66,6 +72,22 @@ struct ExchangeChoice: JSONRecord {
             "halfCollective": half?.algorithm, "standing": place,
             "adamArguments": forAdam?.trainingOptions?.joined(separator: " "), "adamSeconds": forAdam?.done.p50Seconds,
         ]
+    }
+}
+
+extension [CollectiveRow] {
+    fileprivate var mostAccurate: CollectiveRow? {
+        self.min { ($0.rankedError, $0.done.p50Seconds) < ($1.rankedError, $1.done.p50Seconds) }
+    }
+
+    /// The best of one codec's exchanges. If all exceed the limit on the error, it is the fastest.
+    package var bestRoute: CollectiveRow? {
+        ExchangeChoice(among: self)?.best ?? self.min { $0.done.p50Seconds < $1.done.p50Seconds }
+    }
+
+    /// The recommended exchange among these, followed by that for Adam if it is another.
+    package var recommended: [CollectiveRow] {
+        ExchangeChoice(among: self).map { [$0.best, $0.forAdam].compactMap(\.self) } ?? []
     }
 }
 
@@ -81,6 +103,6 @@ extension CollectiveRow {
         else { return false }
         if rankedError < choice.rankedError { return candidate.ratio(over: leader).verdict() == .undecided }
         let ratio = chosen.ratio(over: candidate)
-        return ratio.verdict() == .undecided && ratio.interval.upperBound > Recommendation<Self>.tie
+        return ratio.verdict() == .undecided && ratio.interval.upperBound > ExchangeChoice.tie
     }
 }

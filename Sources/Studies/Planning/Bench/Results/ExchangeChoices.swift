@@ -12,11 +12,11 @@ struct ExchangeChoices {
     let all: [ExchangeChoice]
     /// The rows of the largest N.
     private let shown: [CollectiveRow]
-    /// Whether the names of codecs need the collective, because the user has chosen several.
-    private let namesCollectives: Bool
+    /// Whether the table has all collectives of a codec, because the user has named them. Otherwise it has the best.
+    private let showsAllRoutes: Bool
 
     /// Nil unless all rows are AllReduces on one placement, and some have a codec.
-    init?(_ rows: [CollectiveRow]) {
+    init?(_ rows: [CollectiveRow], showsAllRoutes: Bool) {
         guard rows.allSatisfy({ $0.algorithm.isAllReduce && $0.compared == nil }),
             rows.contains(where: { $0.algorithm.codec != nil })
         else { return nil }
@@ -24,30 +24,44 @@ struct ExchangeChoices {
         let byWorkers = rows.filter { $0.bytes == bytes }.grouped(by: \.workers).sorted {
             $0[0].workers > $1[0].workers
         }
-        let byWorkersAndNetwork = byWorkers.flatMap { $0.grouped(by: \.bitsPerSecond) }
-        let codecs = byWorkersAndNetwork[0].compactMap(\.algorithm.codec?.description)
+        let byWorkersAndNetwork = byWorkers.flatMap { $0.grouped(by: \.network) }
         let wrong = Set(rows.filter { ($0.wrong ?? 0) > 0 }.map(\.algorithm))
         shown = byWorkers[0]
-        namesCollectives = codecs.count > Set(codecs).count
+        self.showsAllRoutes = showsAllRoutes
         all = byWorkersAndNetwork.compactMap { competitors in
             ExchangeChoice(among: competitors.filter { !wrong.contains($0.algorithm) })
         }
     }
 
     private var namesWorkers: Bool { Set(all.map(\.best.workers)).count > 1 }
-    /// The rows of each line of the table, by bandwidth. A codec's collective may differ between them.
-    private var contestants: [[CollectiveRow]] { shown.grouped(by: name) }
+    /// The networks that the table has, at most three.
+    private var networks: [String?] {
+        let all = shown.map(\.network).distinct
+        return all.evenlySpacedIndices(atMost: 3).map { all[$0] }
+    }
+
+    /// The rows of each line of the table, by network: first those without a codec, and then by collective.
+    private var contestants: [[CollectiveRow]] {
+        let rows = shown.filter { networks.contains($0.network) }
+        let bestRoutes = rows.grouped { [$0.algorithm.codec?.description, $0.network] }.compactMap(
+            \.bestRoute?.algorithm)
+        return rows.filter { showsAllRoutes || $0.algorithm.codec == nil || bestRoutes.contains($0.algorithm) }
+            .grouped(by: \.algorithm).grouped { heading(of: $0[0]) }.flatMap(\.self)
+    }
+
+    private func heading(of row: CollectiveRow) -> String {
+        row.algorithm.codec == nil ? "" : "on \(row.algorithm.name):\n"
+    }
 
     private func name(_ row: CollectiveRow) -> String {
-        guard let codec = row.algorithm.codec else { return "plain \(row.algorithm.name)" }
-        return namesCollectives ? row.algorithm.label : codec.description
+        row.algorithm.codec.map { "\($0) on \(row.algorithm.name)" } ?? "plain \(row.algorithm.name)"
     }
 
     /// The words that tell a row's N and network from the others.
     private func qualifiers(of row: CollectiveRow) -> [String] {
         [
             namesWorkers ? "with \(Quantity.plural(row.workers, "worker"))" : nil,
-            row.bitsPerSecond.map { "at \(Quantity.bitRate($0))" },
+            row.network.map { "at \($0)" },
         ]
         .compactMap(\.self)
     }
@@ -58,12 +72,16 @@ struct ExchangeChoices {
     private func line(_ choice: ExchangeChoice) -> String {
         let best = choice.best
         var line = qualifiers(of: best).isEmpty ? "best" : qualifiers(of: best).joined(separator: " ")
-        // If a codec's messages are summed, its collective depends on N and on the network. So name it.
-        let route = best.exchange?.sum != nil && !namesCollectives ? " on \(best.algorithm.name)" : ""
-        line += ": \(name(best))\(route), \(Quantity.seconds(best.done.p50Seconds))"
-        if let baseline = choice.baseline, baseline.algorithm != best.algorithm {
-            let gain = baseline.done.p50Seconds / best.done.p50Seconds
-            if gain.isFinite, gain > 1 { line += ", \(Contest.range(gain, gain)) times as fast as \(name(baseline))" }
+        line += ": \(name(best)), \(Quantity.seconds(best.done.p50Seconds))"
+        func addGain(over other: CollectiveRow, called name: String) {
+            let gain = other.done.p50Seconds / best.done.p50Seconds
+            if gain.isFinite, gain > 1 { line += ", \(Contest.range(gain, gain)) times as fast as \(name)" }
+        }
+        if let baseline = choice.baseline { addGain(over: baseline, called: name(baseline)) }
+        if let half = choice.half, half.algorithm != choice.baseline?.algorithm,
+            best.algorithm.codec?.hasHalfFloats != true
+        {
+            addGain(over: half, called: half.algorithm.codec?.tree?.name ?? "")
         }
         let rivals = choice.rivals.count > 2 ? "\(choice.rivals.count) others" : choice.rivals.map(name).listed("and")
         if choice.place == .equal { line += "; smallest error in a tie with \(rivals)" }
@@ -74,24 +92,38 @@ struct ExchangeChoices {
         return line
     }
 
-    /// All contestants at up to three bandwidths.
-    private var table: String {
-        let contestants = contestants
-        let first = contestants[0]
-        let names = Dictionary(uniqueKeysWithValues: contestants.map { ($0[0].algorithm, name($0[0])) })
-        var fields: [TableField<[CollectiveRow]>] = [
-            .text("exchange") { (names[$0[0].algorithm] ?? "") + ($0[0].isWithinErrorLimit == false ? " *" : "") }
-        ]
+    /// The head of the table, and a line for each of `contestants`.
+    private func tableLines(_ contestants: [[CollectiveRow]]) -> (head: String, lines: [String]) {
+        @Sendable func name(_ rows: [CollectiveRow]) -> String {
+            (rows[0].algorithm.codec?.description ?? "plain \(rows[0].algorithm.name)")
+                + (rows[0].isWithinErrorLimit == false ? " *" : "")
+        }
         // The codec's columns are the ratio and the error. Next to three times, long names leave no room for the ratio.
-        let showsRatio = first.count < 3 || names.values.allSatisfy { $0.count <= 28 }
-        let codecFields = CollectiveRow.codecFields.suffix(showsRatio ? 2 : 1)
-        fields += codecFields.map { $0.of { (rows: [CollectiveRow]) in rows[0] } }
-        fields += first.evenlySpacedIndices(atMost: 3).map { index -> TableField<[CollectiveRow]> in
-            .number(first[index].bitsPerSecond.map { Quantity.bitRate($0) } ?? "time") {
-                index < $0.count ? Quantity.seconds($0[index].done.p50Seconds) : "-"
+        let showsRatio =
+            networks.count < 3 || contestants.allSatisfy { name($0).count <= 28 && $0[0].latencySeconds == nil }
+        var fields: [TableField<[CollectiveRow]>] = [.text("exchange") { name($0) }]
+        fields += CollectiveRow.codecFields.suffix(showsRatio ? 2 : 1).map {
+            $0.of { (rows: [CollectiveRow]) in rows[0] }
+        }
+        // With one bandwidth, the latency alone tells the networks apart.
+        let hasOneBandwidth = Set(shown.map(\.bitsPerSecond)).count == 1
+        fields += networks.map { network in
+            let latency = shown.first { $0.network == network }?.latencySeconds.map(Quantity.seconds)
+            return .number((hasOneBandwidth ? latency : nil) ?? network ?? "time") { rows in
+                rows.first { $0.network == network }.map { Quantity.seconds($0.done.p50Seconds) } ?? "-"
             }
         }
-        return TextTable(contestants, fields).rendered(width: Terminal.shortWidth)
+        let all = TextTable(contestants, fields).rendered(width: Terminal.shortWidth).split(separator: "\n").map {
+            "\($0)\n"
+        }
+        return (all.dropLast(contestants.count).joined(), all.suffix(contestants.count))
+    }
+
+    private var table: String {
+        let contestants = contestants
+        let (head, lines) = tableLines(contestants)
+        let byCollective = zip(contestants, lines).map { ($0[0], $1) }.grouped { heading(of: $0.0) }
+        return head + byCollective.map { heading(of: $0[0].0) + $0.map(\.1).joined() }.joined()
     }
 
     /// The table, its legend, and the next steps. `isTimedHere` says whether the codecs' times were measured.
@@ -116,9 +148,10 @@ struct ExchangeChoices {
     /// A faster codec that the limit excludes, and the options that train with the winners.
     var nextSteps: String {
         let remarks = all.compactMap(\.fasterExcluded).prefix(1).map { row in
-            Recommendation<CollectiveRow>.remark(
-                onExcluded: row.algorithm.codec?.description ?? "", seconds: row.done.p50Seconds,
-                place: qualifiers(of: row).map { " " + $0 }.joined())
+            let codec = row.algorithm.codec?.description ?? ""
+            let time = ([Quantity.seconds(row.done.p50Seconds)] + qualifiers(of: row)).joined(separator: " ")
+            return "\(codec) is faster (\(time)), but above the error limit. To try it in training, use "
+                + "rs.train with target_loss, or:\n  relaxed advise DATA \(Setting.codec) \(codec)"
         }
         let reason = all.contains { $0.forAdam != nil } ? [AdamAdvice.reason] : []
         let winners = all.flatMap { [$0.best, $0.forAdam].compactMap(\.self) }
@@ -153,14 +186,21 @@ struct ExchangeChoices {
             choices.map { ("answer", BenchmarkResult.text(of: [line($0)])) }
         }
         let namesInAnswer = Set(all.flatMap { [$0.best, $0.baseline, $0.forAdam] }.compactMap { $0.map(name) })
-        let tableLines = table.split(separator: "\n").suffix(contestants.count)
-        let omittable = zip(contestants, tableLines).map { rows, line in (row: rows[0], line: line) }
-            .filter { mayOmitCodecs || $0.row.algorithm.codec == nil }
-        func errorOrInfinity(_ row: CollectiveRow) -> Double { row.relativeSquaredError ?? .infinity }
-        let byError = omittable.sorted { errorOrInfinity($0.row) > errorOrInfinity($1.row) }
-        func exchanges(isInAnswer: Bool) -> [BenchmarkResult.Extra] {
-            byError.filter { namesInAnswer.contains(name($0.row)) == isInAnswer }.map { ("exchange", "\($0.line)\n") }
+        let contestants = contestants
+        let lines = zip(contestants, tableLines(contestants).lines).map { rows, line in (row: rows[0], line: line) }
+        func order(_ row: CollectiveRow) -> (Int, Double) {
+            (namesInAnswer.contains(name(row)) ? 1 : 0, -(row.relativeSquaredError ?? .infinity))
         }
-        return answers(unlisted) + exchanges(isInAnswer: false) + answers(middle) + exchanges(isInAnswer: true)
+        let omitted = lines.filter { mayOmitCodecs || $0.row.algorithm.codec == nil }.sorted {
+            order($0.row) < order($1.row)
+        }
+        let exchanges: [BenchmarkResult.Extra] = omitted.indices.map { index in
+            // A heading goes with the last of its lines.
+            let heading = heading(of: omitted[index].row)
+            let isLast = !omitted[(index + 1)...].contains { self.heading(of: $0.row) == heading }
+            return ("exchange", (isLast ? heading : "") + omitted[index].line)
+        }
+        let losers = omitted.count { order($0.row).0 == 0 }
+        return answers(unlisted) + exchanges[..<losers] + answers(middle) + exchanges[losers...]
     }
 }
