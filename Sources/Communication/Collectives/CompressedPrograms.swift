@@ -113,7 +113,7 @@ package struct CompressedPrograms: RankPrograms {
         case .gathered(let bytes, let isDoubling):
             // A rank encodes one vector, receives N - 1 messages and decodes N.
             let megabytes = (n - 1) * Double(bytes) / 1e6
-            let rounds = Double(isDoubling ? doublingRounds : workers - 1)
+            let rounds = Double(isDoubling ? DoublingRound.count(workers: workers) : workers - 1)
             let seconds = rounds * cost.latencySeconds + megabytes * cost.secondsPerMegabyte
             return ExchangePrice(seconds: (1 + n) * vectorSeconds + seconds, megabytes: n * megabytes)
         case .sums(let counts, let elementBytes, let collective):
@@ -132,9 +132,6 @@ package struct CompressedPrograms: RankPrograms {
                 megabytes: 2 * groups * (size - 1) * floats + 2 * (groups - 1) * total / 1e6)
         }
     }
-
-    /// ceil(log2 N).
-    private var doublingRounds: Int { Int.bitWidth - (workers - 1).leadingZeroBitCount }
 
     /// Formulas for the time of an average, if N ranks run in lockstep and all chunks are equally long.
     private struct CodedChunks {
@@ -317,14 +314,15 @@ package struct CompressedPrograms: RankPrograms {
     /// `all-gather`. The rank encodes its vector, sends and receives in each round, and decodes N vectors.
     private func gathered(_ rank: Int, _ steps: inout Steps, bytes: Int, isDoubling: Bool) -> RankOperation? {
         if steps.isAmong(1) { return code(elements, rank) }
-        if steps.isAmong(2 * (isDoubling ? doublingRounds : workers - 1)) {
+        if steps.isAmong(2 * (isDoubling ? DoublingRound.count(workers: workers) : workers - 1)) {
             guard isDoubling else { return message(rank, steps.index) }
-            let held = 1 << (steps.index / 2)
-            guard steps.index.isMultiple(of: 2) else { return .receive(from: (rank + workers - held) % workers) }
-            let count = min(held, workers - held)
-            let origins = (0..<count).lazy.map { (rank + workers - $0) % workers }
-            let sent = sizes.isEmpty ? count * bytes : origins.reduce(0) { $0 + (sizes[rank: $1, site: 0] ?? bytes) }
-            return .send(to: (rank + held) % workers, megabytes: Double(sent) / 1e6)
+            let round = DoublingRound(steps.index / 2, workers: workers)
+            guard steps.index.isMultiple(of: 2) else { return .receive(from: round.source(of: rank)) }
+            let sent =
+                sizes.isEmpty
+                ? round.messageCount * bytes
+                : round.sent(by: rank).reduce(0) { $0 + (sizes[rank: $1, site: 0] ?? bytes) }
+            return .send(to: round.target(of: rank), megabytes: Double(sent) / 1e6)
         }
         return steps.isAmong(1) ? code(workers * elements, rank) : nil
     }
@@ -377,12 +375,19 @@ extension CompressedAverage {
             lengths[count] = known
             return known
         }
+        /// For the exchanges whose messages are not single encoded vectors.
+        func encodedBytes(of site: Int) -> Int {
+            let codec = sites.codec(of: site)
+            guard codec.fixedBytes == nil, let ratio = compressionRatio else { return messageBytes(of: site) }
+            return Int((Double(4 * codec.codec.count) / ratio).rounded())
+        }
         return switch scheme {
         case .multiServer: .multiServer(messageBytes: (0..<workers).map(messageBytes))
         case .ring: .ring(messageBytes: (0..<workers).map(messageBytes))
         case .parameterServer: .parameterServer(messageBytes: messageBytes(of: 0))
-        case .gathered(let isDoubling): .gathered(messageBytes: messageBytes(of: 0), isDoubling: isDoubling)
-        case .betweenGroups(let groups): .betweenGroups(groups, messageBytes: (0..<workers).map(messageBytes))
+        case .gathered(let isDoubling):
+            .gathered(messageBytes: isDoubling ? encodedBytes(of: 0) : messageBytes(of: 0), isDoubling: isDoubling)
+        case .betweenGroups(let groups): .betweenGroups(groups, messageBytes: (0..<workers).map(encodedBytes))
         case .sums(let sums): .sums(counts: sums.rounds.map(\.count), bytesPerElement: 4, sums.collective)
         case .halves(_, let sum): .sums(counts: [elements], bytesPerElement: 2, sum)
         }

@@ -99,8 +99,7 @@ package struct Continuation: Sendable {
         possibleBlend = hasOtherRows ? blend : nil
         // New categories need larger steps than an anchor allows, so a file with many of them gets the blend.
         let prefersAnchor = newShare <= fileShare || blend == nil
-        // An anchor would hold the model where an unfinished run happened to stop.
-        if hasOtherRows, let moments, prefersAnchor, earlier?.unfinished == nil {
+        if hasOtherRows, let moments, prefersAnchor {
             // A file that adds nothing counts as a single row, so the penalty keeps the model as it is.
             anchor = Anchor(moments, rowCount: max(1, weight * file.rows))
         }

@@ -40,7 +40,8 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     /// Whole lines that the output may leave out, and the noun by which it then counts them, as in `2 more codecs`.
     package typealias Extra = (noun: String, text: String)
 
-    private static let screenLines = 40
+    /// The lines of a small terminal, and those of a large one.
+    private static let screenLines = [23, 40]
 
     /// For each range of sizes, a line that names the fastest contestant, a tie, or undecided leaders. For codecs, a
     /// line for each bandwidth. Empty if there is nothing to choose from, and if contestants are missing.
@@ -79,23 +80,26 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     private var notesText: String { Self.text(of: notes.map { Note($0).description }) }
 
     /// The answer and the tables. Extras are left out until the text fits on one screen with the notes and warnings.
-    /// If it cannot fit even without them, nothing is left out.
+    /// If it cannot fit even a large screen without them, nothing is left out.
     package var findings: String {
+        Self.screenLines.lazy.compactMap(findings(within:)).first ?? Self.text(of: answer) + tables
+    }
+
+    private func findings(within lines: Int) -> String? {
         let others = notesText + Self.text(of: warnings)
-        func fits(_ text: String) -> Bool {
-            (text + others).utf8.count { $0 == UInt8(ascii: "\n") } <= Self.screenLines
-        }
-        let whole = Self.text(of: answer) + tables
-        if fits(whole) { return whole }
-        var remaining = whole
-        for (index, extra) in extras.enumerated() {
+        func fits(_ text: String) -> Bool { (text + others).utf8.count { $0 == UInt8(ascii: "\n") } <= lines }
+        var remaining = Self.text(of: answer) + tables
+        if fits(remaining) { return remaining }
+        // A small screen must keep at least a third of them.
+        let mostOmitted = lines == Self.screenLines[0] ? extras.count * 2 / 3 : extras.count
+        for (index, extra) in extras.prefix(mostOmitted).enumerated() {
             remaining.replace("\n" + extra.text, with: "\n", maxReplacements: 1)
             let omittedByNoun = extras[...index].map(\.noun).grouped(by: \.self)
             let missing = omittedByNoun.map { nouns in Quantity.plural(nouns.count, "more " + nouns[0]) }
             let short = remaining + "--details shows \(missing.listed("and"))\n"
             if fits(short) { return short }
         }
-        return whole
+        return nil
     }
 
     /// The JSON text that `relaxed bench --json` writes. `relaxed report` and `relaxed bench compare` read it.

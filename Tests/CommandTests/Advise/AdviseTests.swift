@@ -52,7 +52,8 @@ import Testing
         let found = try advice("data --workers 4 --batch-size 8 --compute 1ms --bandwidth 1Mbps --runs 2 --epochs 1")
         let measured = found.candidates.compactMap(\.measuredSeconds)
         let chosen = found.candidates[found.advised]
-        #expect(measured.count == 2 && chosen.measuredSeconds == measured.min())
+        #expect(measured.count == 2 && chosen.measuredSeconds != nil)
+        #expect(chosen.predictedSeconds == found.candidates.compactMap(\.predictedSeconds).min())
         let outcome = try workspace.relaxed(
             "train data --epochs 1 --workers 4 --batch-size 8 --clock virtual --quiet \(chosen.arguments)")
         #expect(outcome.code == 0, "\(outcome.errors)")
@@ -117,7 +118,7 @@ import Testing
         // There are 2 worker counts and 4 networks.
         #expect(
             lines.count == 1 + 2 * 4
-                && lines[0] == "algorithm,bitsPerSecond,exactSeconds,exchange,relaxation,seconds,workers")
+                && lines[0] == "adamCandidate,algorithm,bitsPerSecond,exactSeconds,exchange,relaxation,seconds,workers")
     }
 
     @Test func `a range of networks names its methods`() throws {

@@ -51,11 +51,11 @@ import Testing
         let lines = text.split(separator: "\n").map(String.init)
         let first = try #require(lines.prefix(3).firstIndex { $0.hasSuffix("per iteration, not convergence.") })
         #expect(
-            lines.dropFirst(first + 2).prefix(5) == [
+            lines.dropFirst(first + 2).prefix(6) == [
                 "exact gradients: gradient-aggregation with ring-allreduce, 48.1 s",
-                "compressed: ec-sgd with top-k:fraction=0.01, 821 ms, speed-up 58.6",
-                "compressed, for Adam and its relatives: csgd with quantize:bits=4, 6.29 s,",
-                "  speed-up 7.65",
+                "compressed: ec-sgd with top-k:fraction=0.01 on multi-server, 821 ms, speed-up", "  58.6",
+                "compressed, for Adam and its relatives: csgd with quantize:bits=4 on",
+                "  multi-server, 6.29 s, speed-up 7.65",
                 "local steps: diloco:period=128,fragments=8,delay=4 with quantize:bits=4, 123 ms,",
             ], "\(text)")
     }
@@ -66,7 +66,7 @@ import Testing
         let local = record.tiers[2].candidates[try #require(record.tiers[2].advised)]
         try #require(local.algorithm.hasPrefix("diloco"), "\(text)")
         #expect(text.contains("relaxed train --algorithm \(local.algorithm) "), "\(text)")
-        #expect(text.contains("\nThis runs the advice for local steps: ") && text.contains("\n\(local.algorithm) "))
+        #expect(text.contains("\nThis runs the advice for local steps: ") && text.contains("\n\(local.algorithm), "))
         #expect(record.tierCommand?.contains(local.algorithm) == true && record.command?.contains("local-sgd") == true)
         #expect(abs(try #require(record.tierCommandSeconds) / local.secondsPerIteration - 1) < 0.05)
     }
@@ -170,7 +170,7 @@ import Testing
         #expect(abs(try #require(record.candidates[0].slowedBy) - 2.1) < 0.05)
     }
 
-    @Test func `with data, diloco pays for whole periods and is named if it is faster`() throws {
+    @Test func `with data, diloco pays for the average that ends its last period`() throws {
         try workspace.write("data", sampleRows(240))
         let (record, text) = try advice(
             "data --workers 2 --batch-size 1 --epochs 1 --compute 1ms --latency 1s --codec-time none --runs 1 --details"
@@ -179,9 +179,9 @@ import Testing
         let best = local.candidates[try #require(local.advised)]
         let period = try #require(Double(best.algorithm.trimmingPrefix("diloco:period=")), "\(text)")
         let (steps, seconds) = (try #require(best.iterationsToTarget), try #require(best.predictedSeconds))
-        #expect(abs(seconds - (steps / period).rounded(.up) * period * best.secondsPerIteration) < 1e-9)
-        #expect(text.contains("Predicted to be faster: \(best.algorithm)"), "\(text)")
-        #expect(text.contains(", \(String(format: "%.2f", seconds)) s.\n"), "\(text)")
+        // Two workers swap their models in one latency.
+        #expect(abs(seconds - (steps * 1e-3 + (steps / period).rounded(.up))) < 1e-4)
+        #expect(text.contains("Advice: \(best.algorithm)"), "\(text)")
     }
 
     @Test(arguments: [

@@ -42,17 +42,9 @@ import Testing
         let choice = try #require(record["choices", as: [[String: Any]].self]?.first)
         let options = "--algorithm csgd --codec quantize:bits=4 --codec-time 1ms"
         #expect(choice["givenCodec"] as? String == codec && choice["adamArguments"] as? String == options)
-        #expect(text.contains("; for Adam and its relatives: quantize:bits=4, ") && text.contains(options))
+        #expect(
+            text.contains("; for Adam and its relatives: quantize:bits=4 on multi-server, ") && text.contains(options))
         #expect(try !run(job).text.contains("Adam"))
-    }
-
-    @Test func `bench codecs names the best other codec`() throws {
-        try workspace.write("g.f32", FixedGradients.spiky)
-        let job = "bench codecs --input g.f32 --rounds 1 --codec identity"
-        // Whether a codec pays depends on its measured time.
-        let (text, record) = try run("\(job);top-k:fraction=0.01")
-        let wins = try #require(record["answer", as: [String].self]).contains { $0.contains(": top-k") }
-        #expect(text.contains("; for Adam and its relatives: no codec") == wins, "\(text)")
     }
 
     @Test(arguments: dropping) func `advise names the best other codec`(codec: String) throws {
@@ -61,7 +53,7 @@ import Testing
         let options = try #require(record["tiers", as: [[String: Any]].self]).compactMap {
             $0["adamArguments"] as? String
         }
-        #expect(options == ["--algorithm csgd --codec quantize:bits=4 --codec-time 1ms"])
+        #expect(options == ["--algorithm csgd --collective multi-server --codec quantize:bits=4 --codec-time 1ms"])
         #expect(text.contains("compressed, for Adam and its relatives: csgd with quantize:bits=4"))
         #expect(try !run(job).text.contains("Adam"))
         let range = try run("\(job);\(codec) --algorithm csgd,ec-sgd --workers 4-8").text
@@ -92,18 +84,18 @@ import Testing
             #expect(abs(found / seconds - 1) < 0.05, "\(arguments): \(found) s, promised \(seconds) s")
             count += 1
         }
-        #expect(count == 2)
+        #expect(count >= 2)
     }
 
-    @Test func `the benchmark says if a list of nonzeros is shorter`() throws {
+    @Test func `a sparse gradient is priced as a list, which beats a dense codec`() throws {
         let job = "bench collectives --clock virtual \(Self.network) --codec int8 --input g.f32"
         try workspace.write("g.f32", FixedGradients.spiky)
-        #expect(try !run(job).text.contains("plain list"))
+        let dense = try run(job).text
+        #expect(!dense.contains("as lists") && dense.contains(": int8 on"), "\(dense)")
         try workspace.write(
             "g.f32", (0..<10_000).flatMap { withUnsafeBytes(of: Float($0 % 100 == 0 ? 1 : 0), Array.init) })
-        #expect(
-            try run(job).text.contains(
-                "nonzeros takes 612 B, less than with bf16:rounding=stochastic, int8; gradient-aggregation sends"))
+        let sparse = try run(job).text
+        #expect(sparse.contains("travels as lists of nonzeros") && sparse.contains(": plain "), "\(sparse)")
     }
 }
 

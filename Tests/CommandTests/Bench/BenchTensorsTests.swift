@@ -18,17 +18,10 @@ struct BenchTensorsTests {
             let jointEncodeBytesPerSecond, jointDecodeBytesPerSecond, relativeSquaredErrorBound: Double?
             let encodeSeconds, decodeSeconds: Seconds?
         }
-        struct Choice: Decodable {
-            let algorithm: String
-            let bitsPerSecond, maxError, uncompressedSeconds: Double
-            let givenCodec: String?
-            let compressedSeconds: Double?
-        }
         let workers: Int
         let rows: [Row]
         let totals: [Row]?
         let skipped: [String]?
-        let choices: [Choice]
     }
 
     private let workspace: Workspace
@@ -152,17 +145,6 @@ struct BenchTensorsTests {
         try expectRefusal(
             "bench codecs --input huge.npy --codec random-k --workers 128 --placement none", in: workspace,
             ["huge.npy, tensor \"huge\", element 0: found inf in random-k"])
-    }
-
-    @Test func `the recommendation states its limit on the error, and sends tensors in their own type`() throws {
-        let usual = try bench("--input model.safetensors --codec sign")
-        #expect(usual.results.choices.map(\.maxError) == [1, 0.5, 1, 0.5, 1, 0.5])
-        #expect(usual.outcome.output.replacing("\n  ", with: " ").contains("at most 1 for csgd and 0.5 for ec-sgd"))
-        let (results, outcome) = try bench("--input model.safetensors --codec sign --max-error 0.01")
-        #expect(outcome.output.replacing("\n  ", with: " ").contains("at most 0.01 in each (--max-error)"))
-        for choice in results.choices {
-            #expect(choice.maxError == 0.01 && choice.uncompressedSeconds == 640 / choice.bitsPerSecond)
-        }
     }
 
     /// With k = 1, 2 and 3, `large` has errors below 1e-5, and `small` has 2/3, 1/3 and 0.

@@ -222,11 +222,21 @@ struct BenchTests {
         #expect(error.value == 5 && abs(error.standardError - (32.0 / 7 / 8).squareRoot()) < 1e-14)
     }
 
+    @Test func `the saved gradient has only the features of one minibatch`() throws {
+        let workspace = try Workspace()
+        _ = try workspace.relaxed("data generate sparse --rows 200 --features 500 --nonzeros 5 --out data")
+        _ = try workspace.relaxed(
+            "train data --algorithm gradient-aggregation --workers 2 --batch-size 3 --steps 4 --step-size 0.1 --gradient-out g.f32"
+        )
+        let nonzeros = try workspace.bytes("g.f32").withUnsafeBytes { $0.bindMemory(to: Float.self).count { $0 != 0 } }
+        #expect((6...3 * 5 + 1).contains(nonzeros))
+    }
+
     @Test func `the gradient of a training run is recorded, and codecs take it as their input`() throws {
         let workspace = try Workspace()
         try workspace.write("data", sampleRows(60))
         let training = try workspace.relaxed(
-            "train data --algorithm sgd --epochs 2 --l2 0.01 --gradient-norm ends --gradient-out g.f32 --model-out model "
+            "train data --algorithm minibatch-sgd --batch-size 60 --epochs 2 --l2 0.01 --gradient-norm ends --gradient-out g.f32 --model-out model "
                 + "--json -")
         #expect(training.code == 0, "\(training.errors)")
         let norm = try #require(try decode(Record.self, training.output).points.last?.gradientNormSquared)

@@ -150,7 +150,9 @@ import Training
         // Each of the 64 chunks has 4,096 floats, of which top-k keeps the last one.
         let values = (0..<1 << 18).map { $0 % 4_096 == 4_095 ? Float(64) : 1 }
         try workspace.write("g.f32", rawBytes(values))
-        let row = try bench("--input g.f32 --workers 64 --codec top-k:k=1 --codec-time none -c 0").rows.last
+        let row = try bench(
+            "--input g.f32 --workers 64 --algorithm multi-server --codec top-k:k=1 --codec-time none -c 0"
+        ).rows.last
         #expect(try abs(#require(row?.resultRelativeSquaredError) - 4_095.0 / 8_191) < 1e-6)
     }
 
@@ -166,7 +168,7 @@ import Training
         try write("a", [("u", [4, 1]), ("v", [8, 2])])
         try write("b", [("v", [-6, 4]), ("u", [-3, 2])])
         try write("c", [("u", [1, 1]), ("w", [1, 1])])
-        let line = "bench collectives \(clock) --codec top-k:k=1 --input "
+        let line = "bench collectives \(clock) --algorithm multi-server --codec top-k:k=1 --input "
         let outcome = try workspace.relaxed(line + "a,b --json -")
         let row = try #require(try decode(Record.self, outcome.output).rows.last)
         #expect(row.workers == 2 && abs((row.resultRelativeSquaredError ?? 0) - 0.9) < 1e-6)

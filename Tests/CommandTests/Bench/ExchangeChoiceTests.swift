@@ -236,12 +236,4 @@ import Training
         #expect(try bench(options + " --workers 1").text.contains("only the first N of the 2 files"))
         try expectRefusal("bench collectives \(input)", in: workspace, ["needs --input"])
     }
-
-    @Test func `a long sweep of codecs is announced, with the way to avoid it`() throws {
-        var request = BenchmarkRequest(.codecs)
-        request.isExhaustive = true
-        #expect(try BenchmarkPlan(request).notes.contains { $0.contains("9 sizes") && $0.contains("-b 4M -e 4M") })
-        request.sizes = [4 << 20]
-        #expect(try !BenchmarkPlan(request).notes.contains { $0.contains("minutes") })
-    }
 }

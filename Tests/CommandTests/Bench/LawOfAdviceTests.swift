@@ -52,10 +52,15 @@ import Testing
         // A time for codecs would be charged for plain lists, too.
         let options = try options(of: cluster).replacing(" --codec-time 3ms", with: "")
         // Error feedback changes how many elements pass a threshold. A note says that the time is for the first messages.
-        if arguments.contains("threshold") { arguments.replace("ec-sgd", with: "csgd --allow-bias") }
+        if arguments.contains("threshold") {
+            arguments = arguments.replacing("ec-sgd", with: "csgd --allow-bias").replacing(
+                "--error-feedback", with: "--allow-bias")
+        }
         let found = try problem.secondsPerStep(
             "\(options) \(arguments)", workers: cluster.workers, steps: cluster.workers < 64 ? 32 : 16)
-        #expect(abs(found / seconds - 1) <= 0.05, "\(arguments): \(found) s, promised \(seconds) s")
+        // If lists of unequal lengths reach a server together, rounding decides their order.
+        let tolerance = problem.hasSparseGradients && !arguments.contains("--codec") ? 0.1 : 0.05
+        #expect(abs(found / seconds - 1) <= tolerance, "\(arguments): \(found) s, promised \(seconds) s")
     }
 
     /// Trains with every row of a benchmark, and returns the number of those with a codec.

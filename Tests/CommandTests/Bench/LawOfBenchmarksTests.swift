@@ -135,7 +135,7 @@ struct LawOfBenchmarksTests {
         let result = try run(request, fastest: "forgetful")
         let record = try object(result.record())
         #expect(result.rows[2].relativeSquaredError == 0 && result.warnings.last?.hasPrefix("forgetful cannot") == true)
-        #expect(!"\(result.answer) \(record["choices"]!) \(record["smallestCodec"]!)".contains("forgetful"))
+        #expect(!"\(result.answer) \(record["smallestCodec"]!)".contains("forgetful"))
     }
 
     @Test func `a setting that would be ignored is refused`() throws {

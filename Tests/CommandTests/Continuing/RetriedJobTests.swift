@@ -9,11 +9,11 @@ struct RetriedJobTests {
     private let early = StopPoint(stage: .preparing)
 
     /// Trains Monday's model, and returns Tuesday's job.
-    private func dailyJob(_ kind: DailyFile, numbers: ClosedRange<Int> = 2...21) throws -> String {
+    private func dailyJob(_ kind: DailyFile, numbers: ClosedRange<Int> = 2...21, monday: String = "") throws -> String {
         try workspace.write("monday", kind.rows(24, of: 2...13, seed: 1))
         try workspace.write("tuesday", kind.rows(200, of: numbers, seed: 2))
         try workspace.write("test", kind.rows(100, of: numbers, seed: 3))
-        let brief = "--algorithm minibatch-sgd --epochs 2 --workers 1"
+        let brief = "--algorithm minibatch-sgd --epochs 2 --workers 1 \(monday)"
         _ = try workspace.runs("train monday \(kind.format) \(kind.model) \(brief) --model-out m")
         return "train tuesday --model-in m --model-out m --workers 1 --epochs 6"
     }
@@ -53,9 +53,9 @@ struct RetriedJobTests {
     }
 
     /// The dense table gets no new categories, so that a penalty protects it.
-    @Test(arguments: [(DailyFile.dense, 13), (.hashed, 21)])
-    func `a retry learns the file without the kept model, too`(kind: DailyFile, last: Int) throws {
-        let job = try dailyJob(kind, numbers: 2...last)
+    @Test(arguments: [(DailyFile.dense, 13, "--step-size 42.66*linear"), (.hashed, 21, "")])
+    func `a retry learns the file without the kept model, too`(kind: DailyFile, last: Int, monday: String) throws {
+        let job = try dailyJob(kind, numbers: 2...last, monday: monday)
         let before = try loss()
         _ = try workspace.relaxed(job + " --model-out stopped", until: StopPoint(stage: .training))
         _ = try workspace.runs(job)

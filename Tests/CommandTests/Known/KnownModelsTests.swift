@@ -71,7 +71,7 @@ import Testing
         let one = line + " --workers 8 --bandwidth 1Gbps"
         expectLines(
             try output(one + " --json record"),
-            ["algorithm|exchange|8 gradients|speed-up", "gradient-aggregation|ring-allreduce|80 ms|0.900"])
+            ["algorithm, exchange|8 gradients|speed-up", "gradient-aggregation, ring-allreduce|80 ms|0.900"])
         try expectNumbers(
             workspace.text("record"),
             [
@@ -93,7 +93,7 @@ import Testing
             try output(line + " --workers 8 --bandwidth 1Gbps-2Gbps --csv -").replacing(/(\.\d{7})\d+/) { "\($0.1)" },
             [
                 "algorithm,bitsPerSecond,exactSeconds,exchange,relaxation,seconds,workers",
-                #""diloco:period=32",1000000000,0.009,"","rare averages",0.0014921,8"#,
+                #""diloco:period=32",1000000000,0.009,"halving-doubling","rare averages",0.0014921,8"#,
             ])
     }
 

@@ -21,10 +21,18 @@ struct PaperTableTests {
             $0.hasPrefix("|")
         }
         paper.remove(at: 1)
-        let printed = outcome.output.split(separator: "\n")
+        let printed = outcome.output.split(separator: "\n").filter { !$0.contains(/^on \S+:$/) }
         let rule = try #require(printed.firstIndex { $0.hasPrefix("---") })
         let terminal = [printed[rule - 1]] + printed[(rule + 1)...].prefix(paper.count - 1)
-        return (terminal.map { cells($0, separator: "  ") }, paper.map { cells($0, separator: "|") })
+        // A terminal has no room for a column of collectives, and names them in headings.
+        var ofPaper = paper.map { cells($0, separator: "|") }
+        if ofPaper[0].starts(with: ["exchange", "collective"]) {
+            for row in ofPaper.dropFirst() where !row[0].hasPrefix("plain") {
+                #expect(outcome.output.contains("\non \(row[1]):\n"))
+            }
+            for index in ofPaper.indices { ofPaper[index].remove(at: 1) }
+        }
+        return (terminal.map { cells($0, separator: "  ") }, ofPaper)
     }
 
     @Test(arguments: [
@@ -34,7 +42,7 @@ struct PaperTableTests {
         "collectives --clock virtual --workers 4 -b 16 -e 1K --algorithm ring-allreduce -n 1000",
         "collectives --clock virtual --workers 4 -b 4K -e 4K --codec sign --codec-time none",
         "collectives --clock virtual --workers 8 -b 64 -e 64 --algorithm gossip",
-        "collectives --clock virtual --input heavy-tailed -b 16K -e 16K --codec-time 1ms --bandwidth 1Gbps,10Gbps,100Gbps",
+        "collectives --clock virtual --input heavy-tailed -b 16K -e 16K --codec fp8;sign --codec-time 1ms --bandwidth 1Gbps,10Gbps,100Gbps",
     ])
     func `a benchmark has the same cells in both`(options: String) throws {
         let (terminal, paper) = try tables(of: "bench " + options)

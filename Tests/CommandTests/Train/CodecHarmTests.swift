@@ -29,7 +29,9 @@ struct CodecHarmTests {
         #expect(left[1] < 0.1 && left[0] < 1.1 * left[1], "\(left)")
     }
 
-    @Test(arguments: [("sparsify", "all-gather"), ("random-k", "natural"), ("quantize:bits=4", "multi-server")])
+    @Test(arguments: [
+        ("sparsify", "all-gather:by=doubling"), ("random-k", "recursive-doubling"), ("quantize:bits=4", "multi-server"),
+    ])
     func `only a codec with a small error compresses the mean again`(codec: String, collective: String) throws {
         try workspace.write("rows", sampleRows(200) + "+1 600:1\n")
         let job = "train rows --workers 4 --steps 100 --step-size 0.1 \(Self.virtual) --codec \(codec)"

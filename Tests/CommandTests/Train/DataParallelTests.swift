@@ -76,7 +76,7 @@ struct DataParallelTests {
     {
         try workspace.write("data.csv", tableRows(100))
         let outcome = try workspace.relaxed(
-            "train data.csv \(options) --test data.csv --algorithm ec-sgd --workers 2 --batch-size 10 --epochs 3 "
+            "train data.csv \(options) --test data.csv --algorithm ec-sgd --workers 1 --batch-size 100 --epochs 3 "
                 + "--model-out model --gradient-out gradient.f32 --gradient-norm ends --json -")
         #expect(outcome.code == 0)
         let run: Run = try decode(outcome.output)

@@ -34,14 +34,11 @@ struct StatedFactsTests {
     }
 
     @Test func `a generous limit does not recommend such a codec for error feedback`() throws {
-        let line = "bench codecs -b 4K -e 4K -n 1 --draws 2 --codec random-k:fraction=0.1 --max-error 20 --json r.json"
-        // The codec is so fast that only its error can rule it out.
-        let output = try workspace.relaxed(line, on: .idle { _ in 1e-9 }).output
-        let text = output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        #expect(text.contains("at most 20 for csgd and 1 for ec-sgd") && text.contains("0.1 for csgd"), "\(text)")
-        let record = try JSONSerialization.jsonObject(with: workspace.bytes("r.json")) as? [String: Any]
-        let choices = try #require(record?["choices"] as? [[String: Any]]).filter { $0["givenCodec"] != nil }
-        #expect(choices.map { $0["algorithm"] as? String } == ["csgd", "csgd", "csgd"])
-        #expect(text.contains("smallest codec within 20: random-k"))
+        let line =
+            "bench collectives --clock virtual -b 400K --bandwidth 1Mbps --codec-time none --max-error 20 --codec "
+        let output = try workspace.relaxed(line + "random-k:fraction=0.1").output
+        #expect(output.contains("--algorithm csgd --codec random-k:fraction=0.1"), "\(output)")
+        let text = try workspace.relaxed(line + "ternary;quantize:bits=1,rounding=nearest").output
+        #expect(text.replacing("\n  ", with: " ").contains("above the limit of 20, or 1 if biased"), "\(text)")
     }
 }

@@ -34,15 +34,15 @@ extension CompressedAverage {
         }
     }
 
-    /// The all-gather of Bruck et al. (1997). A rank that has the messages of m ranks, its own and those to its left,
-    /// sends them m places to the right. Each is preceded by its length, which a modelled clock does not charge.
+    /// Each message in a round's bundle is preceded by its length, which a modelled clock does not charge.
     private func gatherByDoubling(over communicator: Communicator) throws {
         let lengthBytes = MemoryLayout<Int>.size
-        for held in sequence(first: 1, next: { 2 * $0 }).prefix(while: { $0 < workers }) {
-            let sent = (0..<min(held, workers - held)).map { communicator.left(by: $0) }
+        for number in 0..<DoublingRound.count(workers: workers) {
+            let round = DoublingRound(number, workers: workers)
+            let (sent, source) = (round.sent(by: rank), round.source(of: rank))
             let bytes = sent.reduce(0) { unsafe $0 + messages[$1].count }
             try unsafe communicator.send(
-                byteCount: bytes + sent.count * lengthBytes, pricedAs: bytes, to: communicator.right(by: held)
+                byteCount: bytes + sent.count * lengthBytes, pricedAs: bytes, to: round.target(of: rank)
             ) { bundle in
                 var offset = 0
                 for slot in sent {
@@ -53,16 +53,41 @@ extension CompressedAverage {
                     offset += message.count
                 }
             }
-            try unsafe communicator.receive(from: communicator.left(by: held)) { bundle in
+            try unsafe communicator.receive(from: source) { bundle in
                 var offset = 0
-                for distance in held..<held + sent.count {
+                for slot in round.sent(by: source) {
                     let length = unsafe bundle.loadUnaligned(fromByteOffset: offset, as: Int.self)
                     offset += lengthBytes + length
                     let message = unsafe UnsafeRawBufferPointer(rebasing: bundle[offset - length..<offset])
-                    unsafe messages.store(message, in: communicator.left(by: distance))
+                    unsafe messages.store(message, in: slot)
                 }
                 communicator.countReceived(offset, as: offset - sent.count * lengthBytes)
             }
         }
+    }
+}
+
+/// A round of the all-gather of Bruck et al. (1997). A rank that has the messages of m ranks, its own and those to its
+/// left, sends them m places to the right. If N is a power of two, ranks swap theirs in pairs, which keeps them in step.
+struct DoublingRound {
+    private let held, workers: Int
+    private var isPaired: Bool { workers.nonzeroBitCount == 1 }
+
+    /// ceil(log2 N).
+    static func count(workers: Int) -> Int { Int.bitWidth - (workers - 1).leadingZeroBitCount }
+
+    init(_ number: Int, workers: Int) {
+        held = 1 << number
+        self.workers = workers
+    }
+
+    var messageCount: Int { min(held, workers - held) }
+
+    func target(of rank: Int) -> Int { isPaired ? rank ^ held : (rank + held) % workers }
+    func source(of rank: Int) -> Int { isPaired ? rank ^ held : (rank + workers - held) % workers }
+
+    /// The ranks whose messages `rank` sends.
+    func sent(by rank: Int) -> [Int] {
+        (0..<messageCount).map { isPaired ? rank ^ $0 : (rank + workers - $0) % workers }
     }
 }

@@ -104,10 +104,10 @@ struct AdviceRecord: AdviceText, JSONRecord {
         var algorithm: String { row.candidate.algorithm.description }
         var isSynchronous: Bool { row.candidate.relaxation == .none }
         var title: String { algorithm + (row.candidate.exchange.isEmpty ? "" : " with \(row.candidate.wholeExchange)") }
-        /// The updates of a run on that many rows. Backup workers compute gradients that no update uses.
+        /// The steps of each worker in a run on that many rows, and the updates that they make together.
+        func steps(ofRows rows: Double) -> Double { (rows / Double(batchSize * workers)).rounded(.up) }
         func updates(ofRows rows: Double) -> Double {
-            let gradients = row.candidate.algorithm.facts.evaluates.countsUpdates ? row.price.gradients : workers
-            return (rows / Double(batchSize * gradients)).rounded(.up)
+            steps(ofRows: rows) * (row.candidate.algorithm.facts.evaluates.countsUpdates ? iterationsPerRound : 1)
         }
         var updatesToTarget: Double? { needed.flatMap { $0.isLowerBound ? nil : updates(ofRows: $0.meanRows) } }
         var predictedSeconds: Double? { updatesToTarget.map(row.seconds) }
@@ -153,7 +153,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
         var arguments: String {
             let coding = row.codingSeconds.map { CodecTime.perMegabyte(seconds: $0).option }
             let steps = needed.flatMap { $0.isLowerBound ? nil : $0 }.map {
-                "\(Options.run.stepSize) '\(Quantity.plain($0.stepSize, digits: 4))*linear' \(Options.run.order) shuffled"
+                "\(Options.run.stepSize) \(Quantity.plain($0.stepSize, digits: 4))*linear \(Options.run.order) shuffled"
             }
             return [row.candidate.arguments, coding, steps].compactMap(\.self).joined(separator: " ")
         }

@@ -24,8 +24,9 @@ struct AdvisedRun {
 
     /// The time of an iteration is measured over at least this many iterations.
     private static let fewestIterations = 64
-    /// The rows needed are a median of seeds. If the command's seed misses the target, it gets this many times the steps.
-    private static let lengthenings = [1, 1.1, 1.25, 1.5, 2]
+    /// The rows needed are a median of seeds. If the command's seed misses the target, these factors on its steps and its
+    /// step size are tried in turn.
+    private static let attempts = [(1, 1), (1.1, 1), (1.25, 1), (1.5, 0.7), (2, 0.5), (4, 0.25)]
     /// The number of training rows in the bundled flights data set. The command trains on that data set if the user
     /// gave no data.
     private static var bundledRows: Int { standIn?.rows ?? 263_149 }
@@ -53,11 +54,11 @@ struct AdvisedRun {
         if let target = header.targetLoss {
             guard let needed = line.needed, !needed.isLowerBound else { return nil }
             options.set(run.epochs, nil)
-            options.set(run.stepSize, Quantity.plain(needed.stepSize, digits: 4) + "*linear")
             options.set(run.order, "shuffled")
             options.set(run.targetLoss, Quantity.plain(target, digits: 6))
-            for factor in Self.lengthenings where record?.secondsToTarget == nil {
-                let steps = "\(Int((factor * needed.meanRows / Double(workers * line.batchSize)).rounded(.up)))"
+            for (longer, smaller) in Self.attempts where record?.secondsToTarget == nil {
+                let steps = "\(Int(line.steps(ofRows: longer * needed.meanRows)))"
+                options.set(run.stepSize, Quantity.plain(smaller * needed.stepSize, digits: 4) + "*linear")
                 options.set(run.steps, steps)
                 options.set(run.evaluateEvery, steps)
                 record = try train()

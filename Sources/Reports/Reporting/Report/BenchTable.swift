@@ -78,14 +78,11 @@ struct BenchTable {
     // MARK: The kinds of tables
 
     private var codecs: Layout {
-        let ofTensors = record.content.totals != nil
         let columns: [Column] = [
-            .last("codec", nil, \.contestant),
-            .last("bits") { ofTensors ? $0.bitsPerValue.map { Quantity.fixed($0, decimals: 2) } : nil }, Self.ratio,
+            .last("codec", nil, \.contestant), Self.ratio,
             .last("encode", "Encoding and decoding are in GB/s") { Self.gigabytes($0.encodeBytesPerSecond) },
             .last("decode") { Self.gigabytes($0.decodeBytesPerSecond) }, Self.error,
-            .last("train", "Train is the error in a step of training") { Self.number($0.trainingError, digits: 2) },
-            .last("bias") { row in ofTensors ? nil : row.isUnbiased.map { $0 ? "no" : "yes" } },
+            .last("pays", "A codec pays below that many Gbit/s") { $0.breakEvenBytesPerSecond.map(Quantity.gigabits) },
         ]
         return (ofLargestSize.map { [$0] }, columns, subject(of: ofLargestSize))
     }
@@ -93,13 +90,10 @@ struct BenchTable {
     /// A line for each codec or plain collective, with its times at a few bandwidths.
     private var exchanges: Layout {
         let rows = ofLargestSize
-        // The collective of a codec may change with the bandwidth. It is named if a codec has several on one network.
-        let namesCollectives = rows.filter { $0.codec != nil }
-            .grouped { [$0.codec ?? "", "\($0.workers ?? 0) \($0.bitsPerSecond ?? 0)"] }.contains { $0.count > 1 }
         func name(_ row: Row) -> String {
-            (row.codec.map { namesCollectives ? row.contestant : $0 } ?? "plain \(row.contestant)")
-                + (row.latencySeconds.map { ", " + Quantity.seconds($0) } ?? "")
+            (row.codec ?? "plain \(row.contestant)") + (row.latencySeconds.map { ", " + Quantity.seconds($0) } ?? "")
         }
+        func collective(_ row: Row) -> String? { row.codec == nil ? nil : row.algorithm }
         let hasStars = rows.contains { $0.isWithinErrorLimit == false }
         let names = Column(head: "exchange", meaning: hasStars ? "A star marks an error above the limit" : nil) {
             name($0[0]) + ($0[0].isWithinErrorLimit == false ? " *" : "")
@@ -110,8 +104,12 @@ struct BenchTable {
         // As in the terminal, long names leave no room for the ratio.
         let hasRoom = timeColumns.count < 3 || rows.allSatisfy { name($0).count <= 28 }
         let ratio = hasRoom ? [Self.ratio] : []
-        let lines = rows.grouped { [name($0), "\($0.workers ?? 0)"] }
-        return (lines, [names, workers] + ratio + [Self.error] + timeColumns, subject(of: rows))
+        let lines = rows.grouped { [name($0), collective($0), "\($0.workers ?? 0)"] }.grouped { collective($0[0]) }
+        return (
+            lines.flatMap(\.self),
+            [names, .last("collective") { $0.algorithm }, workers] + ratio + [Self.error] + timeColumns,
+            subject(of: rows)
+        )
     }
 
     /// The graph that mixes fastest comes first.

@@ -46,7 +46,7 @@ package struct StoredRecord: Decodable, Sendable {
         /// Set if the benchmark has compared several latencies.
         let latencySeconds: Double?
         let isWithinErrorLimit, isUnbiased: Bool?
-        let bitsPerValue, trainingError: Double?
+        let bitsPerValue: Double?
         let iterations: Int?
         /// How the row compares with the fastest alternative; nil if it has none.
         let standing: String?

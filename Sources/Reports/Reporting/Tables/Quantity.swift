@@ -81,6 +81,12 @@ package enum Quantity {
         return "\(hours / 24) d \(twoDigits(hours % 24)) h"
     }
 
+    /// A rate in Gbit/s, in at most five characters; "-" for 0.
+    package static func gigabits(_ bytesPerSecond: Double) -> String {
+        let rate = 8e-9 * bytesPerSecond
+        return if rate >= 0.01 { number(rate, digits: 2) } else if rate > 0 { "<0.01" } else { "-" }
+    }
+
     /// A bandwidth, such as `10.0 Gbps`.
     package static func bitRate(_ bitsPerSecond: Double) -> String {
         bitsPerSecond.isFinite ? count(bitsPerSecond) + "bps" : "unlimited bandwidth"

@@ -26,7 +26,7 @@ extension CollectivePlan: PlannedBenchmark {
         let contest = Contest(ofCollectives: rows)
         let choices =
             request.asksForChoice && harness.isComplete
-            ? ExchangeChoices(rows, showsAllRoutes: !request.collectives.isEmpty) : nil
+            ? ExchangeChoices(rows) : nil
         result.answer = choices?.answer ?? contest.lines
         if choices == nil && harness.isComplete { result.extras = contest.extras }
         if let choices, !request.isDetailed {

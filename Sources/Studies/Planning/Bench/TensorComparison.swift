@@ -165,8 +165,12 @@ struct TensorComparison: PlannedBenchmark {
             } catch let refusal as CodecConfiguration.Refusal { faults.append((tensor.name, refusal.error)) }
         }
         if faults.count == tensors.count { throw faults[0].error }
-        // Codecs whose times are too noisy to name the fastest get further rounds.
-        func undecided() -> [Int] { contest(rows).undecided }
+        // Add rounds for the codecs whose times are too noisy to decide the answer.
+        func undecided() -> [Int] {
+            let findings = CodecFindings(rows.map(CodecTotal.init), largestError: plan.request.maxError)
+            let undecidedCodecs = rows.indices.filter { findings.isUndecided(plan.configurations[$0]) }
+            return Set(undecidedCodecs + (plan.request.isDetailed ? contest(rows).undecided : [])).sorted()
+        }
         try harness.measureFurther(undecided) { codecs, _ in
             for (position, index) in measuredTensors.enumerated() {
                 _ = try bench.load(tensors[index], from: file.file(of: tensors[index]))

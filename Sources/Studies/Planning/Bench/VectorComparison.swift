@@ -120,8 +120,16 @@ struct VectorComparison: PlannedBenchmark {
         var outcomes = try bench.run(sweeps, of: input, in: &harness) { configuration, body in
             if let fault = try configuration.refusal(at: input.name, body) { throw fault }
         }
-        // Measurements that are too noisy to name the fastest codec get further rounds.
-        func undecided() -> [Int] { contest(outcomes.compactMap(\.self)).undecided }
+        // The measurements that are too noisy to decide the answer get further rounds. The answer is about the largest
+        // size. Only --details also names the fastest codec of each size.
+        func undecided() -> [Int] {
+            let all = outcomes.compactMap(\.self)
+            let ofLargestSize = all.indices.suffix(plan.configurations.count)
+            let totals = ofLargestSize.map { CodecTotal([CodecRow(outcome: all[$0], tensor: nil)]) }
+            let findings = CodecFindings(totals, largestError: plan.request.maxError)
+            let undecidedCases = ofLargestSize.filter { findings.isUndecided(all[$0].configuration) }
+            return Set(undecidedCases + (plan.request.isDetailed ? contest(all).undecided : [])).sorted()
+        }
         try harness.measureFurther(undecided) { cases, _ in
             for index in cases {
                 guard var outcome = outcomes[index] else { continue }

@@ -33,6 +33,18 @@ struct CodecFindings {
         }
     }
 
+    /// The admitted codecs at the break-even bandwidth of `quickest`, where it is the fastest if the times have no noise.
+    private var places: [Contest.Place?] {
+        guard let rate = quickest?.breakEvenBytesPerSecond else { return [] }
+        return Contest(admitted.map { Contest.Entry(ofCodec: $0.outcomes, transferSeconds: $0.encodedBytes / rate) })
+            .standings.map { $0?.place }
+    }
+
+    /// Whether further rounds of this codec could change the answer.
+    func isUndecided(_ codec: CodecConfiguration) -> Bool {
+        zip(admitted, places).contains { $1 == .undecided && $0.configuration.description == codec.description }
+    }
+
     var json: JSONObject { ["smallestCodec": givenLimit == nil ? nil : smallest?.configuration.description] }
 
     var answer: [String] {
@@ -40,6 +52,7 @@ struct CodecFindings {
         let ofSmallest = smallest.map { "\($0.configuration), \(Quantity.fixed($0.bitsPerValue, decimals: 2)) bits" }
         let ofQuickest = quickest.map {
             "highest break-even: \($0.configuration), which saves time below \($0.breakEvenText)"
+                + (places.contains(.undecided) ? "; its lead over others is undecided" : "")
         }
         return ["smallest codec within \(limit): \(ofSmallest ?? "none")"] + [ofQuickest].compactMap(\.self)
     }

@@ -82,9 +82,7 @@ struct CodecTotal: JSONRecord {
             codecField, .number("ratio") { Quantity.number($0.ratio, digits: 3) },
             .number("encode") { CodecRow.shortGigabytes($0.rate($0.seconds.encode)) },
             .number("decode") { CodecRow.shortGigabytes($0.rate($0.seconds.decode)) }, errorField,
-            .number("pays") {
-                $0.breakEvenBytesPerSecond > 0 ? Quantity.number(8e-9 * $0.breakEvenBytesPerSecond, digits: 2) : "-"
-            },
+            .number("pays") { Quantity.gigabits($0.breakEvenBytesPerSecond) },
         ]
     }
 

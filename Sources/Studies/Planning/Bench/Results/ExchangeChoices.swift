@@ -12,11 +12,9 @@ struct ExchangeChoices {
     let all: [ExchangeChoice]
     /// The rows of the largest N.
     private let shown: [CollectiveRow]
-    /// Whether the table has all collectives of a codec, because the user has named them. Otherwise it has the best.
-    private let showsAllRoutes: Bool
 
     /// Nil unless all rows are AllReduces on one placement, and some have a codec.
-    init?(_ rows: [CollectiveRow], showsAllRoutes: Bool) {
+    init?(_ rows: [CollectiveRow]) {
         guard rows.allSatisfy({ $0.algorithm.isAllReduce && $0.compared == nil }),
             rows.contains(where: { $0.algorithm.codec != nil })
         else { return nil }
@@ -27,7 +25,6 @@ struct ExchangeChoices {
         let byWorkersAndNetwork = byWorkers.flatMap { $0.grouped(by: \.network) }
         let wrong = Set(rows.filter { ($0.wrong ?? 0) > 0 }.map(\.algorithm))
         shown = byWorkers[0]
-        self.showsAllRoutes = showsAllRoutes
         all = byWorkersAndNetwork.compactMap { competitors in
             ExchangeChoice(among: competitors.filter { !wrong.contains($0.algorithm) })
         }
@@ -42,11 +39,7 @@ struct ExchangeChoices {
 
     /// The rows of each line of the table, by network: first those without a codec, and then by collective.
     private var contestants: [[CollectiveRow]] {
-        let rows = shown.filter { networks.contains($0.network) }
-        let bestRoutes = rows.grouped { [$0.algorithm.codec?.description, $0.network] }.compactMap(
-            \.bestRoute?.algorithm)
-        return rows.filter { showsAllRoutes || $0.algorithm.codec == nil || bestRoutes.contains($0.algorithm) }
-            .grouped(by: \.algorithm).grouped { heading(of: $0[0]) }.flatMap(\.self)
+        shown.grouped(by: \.algorithm).grouped { heading(of: $0[0]) }.flatMap(\.self)
     }
 
     private func heading(of row: CollectiveRow) -> String {
@@ -78,7 +71,7 @@ struct ExchangeChoices {
             if gain.isFinite, gain > 1 { line += ", \(Contest.range(gain, gain)) times as fast as \(name)" }
         }
         if let baseline = choice.baseline { addGain(over: baseline, called: name(baseline)) }
-        if let half = choice.half, half.algorithm != choice.baseline?.algorithm,
+        if let half = choice.half, best.workers == shown[0].workers, half.algorithm != choice.baseline?.algorithm,
             best.algorithm.codec?.hasHalfFloats != true
         {
             addGain(over: half, called: half.algorithm.codec?.tree?.name ?? "")
@@ -188,19 +181,24 @@ struct ExchangeChoices {
         let namesInAnswer = Set(all.flatMap { [$0.best, $0.baseline, $0.forAdam] }.compactMap { $0.map(name) })
         let contestants = contestants
         let lines = zip(contestants, tableLines(contestants).lines).map { rows, line in (row: rows[0], line: line) }
-        func order(_ row: CollectiveRow) -> (Int, Double) {
-            (namesInAnswer.contains(name(row)) ? 1 : 0, -(row.relativeSquaredError ?? .infinity))
+        let bestRoutes = shown.grouped { [$0.algorithm.codec?.description, $0.network] }.compactMap(
+            \.bestRoute?.algorithm)
+        /// 0 for a codec's slower collectives, 2 for the lines that the answer names, and 1 for the others.
+        func rank(_ row: CollectiveRow) -> Int {
+            if namesInAnswer.contains(name(row)) { 2 } else if bestRoutes.contains(row.algorithm) { 1 } else { 0 }
         }
-        let omitted = lines.filter { mayOmitCodecs || $0.row.algorithm.codec == nil }.sorted {
-            order($0.row) < order($1.row)
-        }
+        func order(_ row: CollectiveRow) -> (Int, Double) { (rank(row), -(row.relativeSquaredError ?? .infinity)) }
+        let omitted = lines.filter { mayOmitCodecs || $0.row.algorithm.codec == nil || rank($0.row) == 0 }
+            .sorted { order($0.row) < order($1.row) }
         let exchanges: [BenchmarkResult.Extra] = omitted.indices.map { index in
             // A heading goes with the last of its lines.
             let heading = heading(of: omitted[index].row)
-            let isLast = !omitted[(index + 1)...].contains { self.heading(of: $0.row) == heading }
+            let isLast =
+                omitted[...index].count { self.heading(of: $0.row) == heading }
+                == lines.count { self.heading(of: $0.row) == heading }
             return ("exchange", (isLast ? heading : "") + omitted[index].line)
         }
-        let losers = omitted.count { order($0.row).0 == 0 }
+        let losers = omitted.count { rank($0.row) < 2 }
         return answers(unlisted) + exchanges[..<losers] + answers(middle) + exchanges[losers...]
     }
 }
