@@ -86,7 +86,7 @@ import Testing
                 "inRowsPerSecond",
                 // The tests of plans and studies cover these.
                 "notes", "defaults", "speedUpOverFastest", "pairs", "controls", "gradientError", "race", "rival",
-                "lossTables",
+                "lossTables", "meanExchange",
             ])
     }
 

@@ -90,8 +90,9 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
         func fits(_ text: String) -> Bool { (text + others).utf8.count { $0 == UInt8(ascii: "\n") } <= lines }
         var remaining = Self.text(of: answer) + tables
         if fits(remaining) { return remaining }
-        // A small screen must keep at least a third of them.
-        let mostOmitted = lines == Self.screenLines[0] ? extras.count * 2 / 3 : extras.count
+        // A small screen must keep all answers, and a third of the rest.
+        let mostOmitted =
+            lines == Self.screenLines[0] ? extras.prefix { $0.noun != "answer" }.count * 2 / 3 : extras.count
         for (index, extra) in extras.prefix(mostOmitted).enumerated() {
             remaining.replace("\n" + extra.text, with: "\n", maxReplacements: 1)
             let omittedByNoun = extras[...index].map(\.noun).grouped(by: \.self)

@@ -53,7 +53,8 @@ import Testing
         let measured = found.candidates.compactMap(\.measuredSeconds)
         let chosen = found.candidates[found.advised]
         #expect(measured.count == 2 && chosen.measuredSeconds != nil)
-        #expect(chosen.predictedSeconds == found.candidates.compactMap(\.predictedSeconds).min())
+        let least = try #require(found.candidates.compactMap(\.predictedSeconds).min())
+        #expect(abs(try #require(chosen.predictedSeconds) / least - 1) < 1e-9)
         let outcome = try workspace.relaxed(
             "train data --epochs 1 --workers 4 --batch-size 8 --clock virtual --quiet \(chosen.arguments)")
         #expect(outcome.code == 0, "\(outcome.errors)")

@@ -116,7 +116,7 @@ import Testing
     }
 
     @Test func `times and speed-ups in the table agree, also for asynchronous workers`() throws {
-        let text = try advice(slow.replacing("1Mbps", with: "10Mbps")).text
+        let text = try advice(slow.replacing("1Mbps --latency 0", with: "10Mbps --latency 10us")).text
         let rows = text.matches(of: /\n(\S+) .* ([\d.]+) (m?s) +([\d.]+)(?=\n)/)
         #expect(rows.count >= 16 && rows.contains { $0.1 == "asgd" } && text.contains(" 4 gradients "))
         for row in rows {

@@ -79,7 +79,7 @@ struct BenchTensorsTests {
 
         #expect(outcome.output.contains("2 tensors, 80 B as BF16 and F64."))
         let line = try words(outcome.output, after: "top-k:k=1")
-        #expect(line[0] == "8.47" && line[1] == "2.22" && line[4] == "0.71")
+        #expect(line[0] == "2.22" && line[3] == "0.71")
         let details = try words(outcome.output, after: "layer.weight")
         #expect(
             details.prefix(7) == ["8x4", "BF16", "top-k:k=1", "4.50", "3.56", "0.909", "0.909"] && details[11] == "0")
@@ -87,7 +87,7 @@ struct BenchTensorsTests {
             total.encodeBytesPerSecond, total.decodeBytesPerSecond, rows[0].encodeBytesPerSecond,
             rows[0].decodeBytesPerSecond, rows[0].copyBytesPerSecond, rows[0].breakEvenBytesPerSecond,
         ]
-        for (text, rate) in zip(line[2...3] + details[7...10], rates) {
+        for (text, rate) in zip(line[1...2] + details[7...10], rates) {
             #expect(isClose(Double(text), rate / 1e9, within: 0.01))
         }
     }

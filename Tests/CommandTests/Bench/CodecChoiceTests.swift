@@ -16,7 +16,7 @@ struct CodecChoiceTests {
         -> CodecRow
     {
         let (encode, decode) = (Samples([seconds / 3]), Samples([2 * seconds / 3]))
-        let outcome = CodecSweep.Outcome(
+        var outcome = CodecSweep.Outcome(
             configuration: try CodecConfiguration(parsing: name), name: name, isUnbiased: isUnbiased,
             count: 250_000,
             workers: 1, draws: 2,
@@ -25,6 +25,9 @@ struct CodecChoiceTests {
             accuracy: CodecSweep.Accuracy(
                 encodedBytes: bytes, squaredNorm: 2, squaredError: EstimatedConstant(2 * error, standardError: 0),
                 squaredBias: EstimatedConstant(0, standardError: 0), bound: nil), wrong: 0)
+        for _ in 1...9 {
+            outcome.add([[seconds / 3]] + Array(repeating: [2 * seconds / 3], count: 5), on: BenchMachine())
+        }
         return CodecRow(outcome: outcome, tensor: nil)
     }
 
@@ -37,8 +40,8 @@ struct CodecChoiceTests {
         // qsgd saves 750,000 bytes in a millisecond.
         #expect(
             CodecFindings(totals, largestError: nil).answer == [
-                "smallest codec within the error limit: sign, 1.00 bits",
-                "highest break-even: qsgd, which saves time below 6.00 Gbps",
+                "smallest codec within an error of 1 (0.5 if biased): sign, 1.00 bits",
+                "highest break-even within it: qsgd, which pays below 6.00 Gbps",
             ])
         #expect(CodecFindings(totals, largestError: 2).answer.allSatisfy { $0.contains("ternary") })
         #expect(CodecFindings(totals, largestError: 0).answer == ["smallest codec within 0: none"])

@@ -95,7 +95,9 @@ struct LawOfBenchmarksTests {
         #expect(try NSDictionary(dictionary: object(result.record())).isEqual(to: object(workspace.text("r.json"))))
         #expect(result.notes.count == 1 && result.description.hasSuffix(outcome.output) && result.answer.count == 2)
         #expect(
-            outcome.errors == "note: all workers have the same gradient; different ones can have much larger errors\n")
+            outcome.errors
+                == "note: all workers have the same gradient; different ones can have much larger errors and longer lists\n"
+        )
     }
 
     @Test(arguments: [BenchmarkRequest.Clock.native, .wall, .virtual])

@@ -134,8 +134,8 @@ import Training
         // Lists of nonzeros take fewer bytes, and gossip takes fewer latencies.
         let winners = ["gradient-aggregation", "dsgd"]
         let line =
-            "train wide --algorithm gradient-aggregation,dsgd --workers 8 --batch-size 32 --step-size 20 --epochs 20 "
-            + "--seeds 3 --target-loss 0.6 --clock virtual --compute 1ms \(options)"
+            "train wide --algorithm gradient-aggregation,dsgd --workers 8 --batch-size 32 --step-size 4 --epochs 200 "
+            + "--seeds 3 --target-loss 0.4 --clock virtual --compute 1ms \(options)"
         let verdict = try record(line)
         let each = try #require(verdict["verdict.networks", as: [[String: String]].self])
         #expect(each.map { $0["network"] } == networks && each.map { $0["winner"] } == winners, "\(each)")

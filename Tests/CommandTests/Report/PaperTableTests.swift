@@ -42,7 +42,7 @@ struct PaperTableTests {
         "collectives --clock virtual --workers 4 -b 16 -e 1K --algorithm ring-allreduce -n 1000",
         "collectives --clock virtual --workers 4 -b 4K -e 4K --codec sign --codec-time none",
         "collectives --clock virtual --workers 8 -b 64 -e 64 --algorithm gossip",
-        "collectives --clock virtual --input heavy-tailed -b 16K -e 16K --codec fp8;sign --codec-time 1ms --bandwidth 1Gbps,10Gbps,100Gbps",
+        "collectives --clock virtual --input heavy-tailed -b 16K -e 16K --codec fp8;sign --algorithm multi-server --codec-time 1ms --bandwidth 1Gbps,100Gbps",
     ])
     func `a benchmark has the same cells in both`(options: String) throws {
         let (terminal, paper) = try tables(of: "bench " + options)

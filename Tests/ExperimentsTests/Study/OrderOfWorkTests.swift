@@ -51,6 +51,7 @@ import Testing
             }
             // Even at its shortest length, tuning this configuration would take 5 s of counted work.
             trials.configs[3].workOfRun.secondsPerRow = 1e-4
+            trials.configs[3].work = trials.configs[3].workOfRun
             try trials.study(budget: 8)
             return trials.record
         }

@@ -198,10 +198,10 @@ struct AdviceRecord: AdviceText, JSONRecord {
     /// call of `makeRun` trains to time its command.
     mutating func addCommands(count: Int, isRecorded: Bool, makeRun: (Line) -> AdvisedRun?) {
         guard let shown = shownRecommendation?.line else {
-            let ranked = lines.indices.sorted {
+            let others = lines.indices.filter { $0 != advised }.sorted {
                 lines[$0].seconds(isWithData: true) < lines[$1].seconds(isWithData: true)
             }
-            for index in ranked.prefix(count) { lines[index].run = makeRun(lines[index]) }
+            for index in ([advised] + others).prefix(count) { lines[index].run = makeRun(lines[index]) }
             run = count > 0 ? lines[advised].run : makeRun(lines[advised])
             return
         }

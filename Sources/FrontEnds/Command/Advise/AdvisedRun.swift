@@ -26,7 +26,7 @@ struct AdvisedRun {
     private static let fewestIterations = 64
     /// The rows needed are a median of seeds. If the command's seed misses the target, these factors on its steps and its
     /// step size are tried in turn.
-    private static let attempts = [(1, 1), (1.1, 1), (1.25, 1), (1.5, 0.7), (2, 0.5), (4, 0.25)]
+    private static let attempts = [(1, 1), (1.1, 1), (1.25, 1), (1.5, 0.85), (2, 0.7), (4, 0.5), (8, 0.35)]
     /// The number of training rows in the bundled flights data set. The command trains on that data set if the user
     /// gave no data.
     private static var bundledRows: Int { standIn?.rows ?? 263_149 }

@@ -82,11 +82,12 @@ package struct RateExperiment: Sendable {
             stepSize ?? self.stepSize(algorithm, iterations: iterations, workers: workers))
         options.exchange.codec = codec
         options.exchange.allowsBias = true
-        // The virtual clock runs all ranks on one thread. Real threads would wait longer than they compute. Messages
-        // take no time, so the run uses the collective with the fewest messages.
+        // The virtual clock runs all ranks on one thread. Real threads would wait longer than they compute.
         options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
         options.clock.computeSeconds = 1
-        if algorithm.name == GradientAggregation.facts.name { options.exchange.collective = "parameter-server" }
+        // The theorems with a codec compress the mean too, which an AllReduce of messages that add up would not do.
+        options.exchange.collective =
+            algorithm.name == GradientAggregation.facts.name ? "parameter-server" : "multi-server"
         let record = try TrainingRun(
             problem: problem, workers: workers, team: WorkerTeam(placement: .unpinned(workers: 1)), options: options
         ).run().record

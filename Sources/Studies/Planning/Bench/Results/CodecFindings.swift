@@ -48,10 +48,13 @@ struct CodecFindings {
     var json: JSONObject { ["smallestCodec": givenLimit == nil ? nil : smallest?.configuration.description] }
 
     var answer: [String] {
-        let limit = givenLimit.map { Quantity.plain($0) } ?? "the error limit"
+        let (unbiased, biased) = (ErrorLimit().value(withFeedback: false), ErrorLimit().value(withFeedback: true))
+        let limit =
+            givenLimit.map { Quantity.plain($0) }
+            ?? "an error of \(Quantity.plain(unbiased)) (\(Quantity.plain(biased)) if biased)"
         let ofSmallest = smallest.map { "\($0.configuration), \(Quantity.fixed($0.bitsPerValue, decimals: 2)) bits" }
         let ofQuickest = quickest.map {
-            "highest break-even: \($0.configuration), which saves time below \($0.breakEvenText)"
+            "highest break-even within it: \($0.configuration), which pays below \($0.breakEvenText)"
                 + (places.contains(.undecided) ? "; its lead over others is undecided" : "")
         }
         return ["smallest codec within \(limit): \(ofSmallest ?? "none")"] + [ofQuickest].compactMap(\.self)

@@ -70,8 +70,9 @@ struct ExchangeChoices {
             let gain = other.done.p50Seconds / best.done.p50Seconds
             if gain.isFinite, gain > 1 { line += ", \(Contest.range(gain, gain)) times as fast as \(name)" }
         }
-        if let baseline = choice.baseline { addGain(over: baseline, called: name(baseline)) }
-        if let half = choice.half, best.workers == shown[0].workers, half.algorithm != choice.baseline?.algorithm,
+        let isOfLargestN = best.workers == shown[0].workers
+        if let baseline = choice.baseline, isOfLargestN { addGain(over: baseline, called: name(baseline)) }
+        if let half = choice.half, isOfLargestN, half.algorithm != choice.baseline?.algorithm,
             best.algorithm.codec?.hasHalfFloats != true
         {
             addGain(over: half, called: half.algorithm.codec?.tree?.name ?? "")
@@ -147,11 +148,14 @@ struct ExchangeChoices {
                 + "rs.train with target_loss, or:\n  relaxed advise DATA \(Setting.codec) \(codec)"
         }
         let reason = all.contains { $0.forAdam != nil } ? [AdamAdvice.reason] : []
-        let winners = all.flatMap { [$0.best, $0.forAdam].compactMap(\.self) }
+        let winners = all.filter { $0.best.workers == shown[0].workers }.flatMap {
+            [$0.best, $0.forAdam].compactMap(\.self)
+        }
         let options = winners.compactMap(options(of:)).distinct
+        let count = namesWorkers ? " of N = \(shown[0].workers)" : ""
         let clock = shown[0].codecTime == nil ? "" : ", on the same clock and network"
         return (reason + remarks).map { $0.wrapped() + "\n" }.joined()
-            + (options.isEmpty ? "" : "options that train with the winners\(clock):\n" + options.joined())
+            + (options.isEmpty ? "" : "options that train with the winners\(count)\(clock):\n" + options.joined())
     }
 
     /// The training options of `row`, on lines that a shell can read.
