@@ -189,6 +189,7 @@ import Training
                 "advise", [],
                 [
                     "advise sparse --workers 2 --compute 1ms --codec-time none --runs 1 --target-loss 0.6",
+                    "advise --parameters 1e6 --compute 1ms --codec-time none",
                     "advise --parameters 1e3 --workers 2 --compute 1ms --codec-time none --network links",
                 ]
             ),

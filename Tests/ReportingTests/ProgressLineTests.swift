@@ -44,7 +44,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (0.2, 0.5 as Double?, ""), (6, 0.25, "reading  25%  18 s left"), (2, nil, "reading  2 s so far"),
+        (0.2, 0.5 as Double?, ""), (6, 0.25, "██░░░░░░░░ 25%  reading  18 s left"), (2, nil, "reading  2 s so far"),
     ])
     func `only a long stage shows its progress`(seconds: Double, share: Double?, expected: String) {
         let text = written(isShown: true) { line in
@@ -67,8 +67,8 @@ import Testing
             line.update(now: 1.2, .init(label: "sgd", fraction: 0.2))
         }
         #expect(
-            text == "\r\u{1B}[2K\u{1B}[?7lsgd  10%  9 s left\u{1B}[?7h"
-                + "\r\u{1B}[2K\u{1B}[?7lsgd  20%  5 s left\u{1B}[?7h\r\u{1B}[2K")
+            text == "\r\u{1B}[2K\u{1B}[?7l█░░░░░░░░░ 10%  sgd  9 s left\u{1B}[?7h"
+                + "\r\u{1B}[2K\u{1B}[?7l██░░░░░░░░ 20%  sgd  5 s left\u{1B}[?7h\r\u{1B}[2K")
     }
 
     @Test func `the first update after a clear shows at once`() {
@@ -78,13 +78,14 @@ import Testing
             line.update(now: 1.01, .init(label: "b", fraction: 0))
             line.clear()
         }
-        #expect(text.contains("b  0%"))
+        #expect(text.contains("0%  b"))
         #expect(text.hasSuffix("\r\u{1B}[2K"))
     }
 
     @Test func `the line shows loss, rate, share done and time left`() {
         let state = ProgressLine.State(label: "hogwild", fraction: 0.25, loss: 0.48123, updatesPerSecond: 1.25e6)
         #expect(
-            ProgressLine.text(state, elapsed: 60) == "hogwild  25%  loss 0.4812  1.25 M updates/s  3 min 00 s left")
+            ProgressLine.text(state, elapsed: 60)
+                == "██░░░░░░░░ 25%  hogwild  loss 0.4812  1.25 M updates/s  3 min 00 s left")
     }
 }

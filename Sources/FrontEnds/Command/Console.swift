@@ -17,6 +17,8 @@ protocol Console: Sendable {
     func file(_ path: String) -> String
     /// Prints `text` to standard output, which may keep it in a buffer.
     func show(_ text: String)
+    /// The text with its `answer` in bold, if standard output can show that. Default: unchanged.
+    func emphasizing(_ answer: String, in text: String) -> String
     /// Writes the buffer of standard output. Returns the error number if this or an earlier write failed.
     func flush() -> Int32?
     /// Prints `text` to standard error.
@@ -38,6 +40,8 @@ extension Console {
     var budgetClock: BudgetClock { realClock }
 
     func endWithReader() {}
+
+    func emphasizing(_ answer: String, in text: String) -> String { text }
 
     func note(_ note: Note) { say(note.description.printable + "\n") }
 

@@ -20,10 +20,10 @@ package final class ExchangeSection: OptionSection {
     package let collective = text(
         .collective, "name",
         """
-        How workers exchange vectors, such as ring-allreduce, multi-server, parameter-server or all-gather. Default: \
-        direct; the fastest on a modelled clock; ring-allreduce over MPI; multi-server with a codec and for \
-        global-replica; natural or all-gather with low-rank on layers, and with a codec whose relative error exceeds 1. \
-        Some algorithms also take hierarchical, for the groups of --network, or hierarchical:groups=G.
+        How workers exchange vectors, such as ring-allreduce, multi-server, all-gather:by=doubling or hierarchical. \
+        The last takes the groups of --network, or groups=G. Default: direct; the fastest AllReduce on a modelled \
+        clock; ring-allreduce over MPI. global-replica takes multi-server. So does a codec whose messages do not add \
+        up, but all-gather if its relative error exceeds 1.
         """, verbs, OptionTraits(rare: true, soughtAs: ["allreduce", "exchange"]), example: "multi-server")
 
     package let errorFeedback = flag(

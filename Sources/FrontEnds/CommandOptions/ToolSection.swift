@@ -100,7 +100,7 @@ package final class ToolSection: OptionSection {
     package let figure = text(
         "figure", "name",
         """
-        Draw a single figure instead of the page, such as accuracy-epochs, loss-by-step-size, staleness-histogram or \
+        Draw a single figure instead of the page, such as accuracy-epochs, loss-by-step-size, tau or \
         timeline. An unknown name lists all.
         """,
         [.report, .theory, .simulate],

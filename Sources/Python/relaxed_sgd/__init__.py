@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from ._problem import Problem
     from ._runs import Run, Runs
     from ._studies.bench import Benchmark, bench
+    from ._studies.catalog import algorithms, codecs
     from ._studies.recorder import Recorder
     from ._studies.saved import load
     from ._torch_problem import TorchProblem
@@ -45,7 +46,9 @@ __all__ = [
     "Runs",
     "TorchProblem",
     "Worker",
+    "algorithms",
     "bench",
+    "codecs",
     "keywords",
     "load",
     "process",
@@ -68,7 +71,9 @@ _MODULES = {
     "Runs": "_runs",
     "TorchProblem": "_torch_problem",
     "Worker": "_own.worker",
+    "algorithms": "_studies.catalog",
     "bench": "_studies.bench",
+    "codecs": "_studies.catalog",
     "keywords": "_keywords",
     "load": "_studies.saved",
     "staleness": "_verbs",

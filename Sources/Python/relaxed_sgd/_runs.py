@@ -2,27 +2,24 @@
 
 from __future__ import annotations
 
-import html
 import json
 import math
 import os
-import tempfile
 import textwrap
 from collections.abc import Sequence
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
 import numpy as np
 
-from . import _comparison, _options, _processes
+from . import _comparison
 from ._arrays import Floats, Indices
 from ._computer import Snapshot
 from ._data.model import Model
-from ._job import Job
 from ._keywords import keyword_of, respell
 from ._studies.plots import FIGURES
 from ._studies.prices import COLUMNS, prices
 from ._studies.records import with_runs
+from ._studies.reports import as_html, write_report
 from ._torch_problem import TorchProblem
 
 if TYPE_CHECKING:
@@ -31,6 +28,10 @@ if TYPE_CHECKING:
 
 # The columns of a study's table that the frame of its runs repeats.
 _OF_STUDY = "speedUp", "pricePercent", "stalenessCostPercent", "rowsNeeded", "sooner"
+_IN_NOTEBOOK = (
+    *("algorithm", "workers", "seed", "status", "seconds", "secondsToTarget"),
+    *("loss", "accuracy", "auc", "staleness.mean", "staleness.p99"),
+)
 # The columns of the counts that are not tau, by the record's key `counts`.
 _NAMES_OF_COUNTS = {
     "merge-delay": "mergeDelay",
@@ -358,7 +359,13 @@ class Runs(Sequence[Run]):
         return FIGURES[x](records, ax)
 
     def _repr_html_(self) -> str:
-        return f"<pre>{html.escape(self._table)}</pre>"
+        def frame() -> pandas.DataFrame:
+            if prices([run.record for run in self]):
+                return self.to_pandas(study=True).filter(COLUMNS)
+            runs = self.to_pandas()
+            return runs.filter([*runs.filter(like="varied."), *_IN_NOTEBOOK])
+
+        return as_html(self._table, frame)
 
     def to_pandas(
         self, *, points: bool = False, summary: bool = False, study: bool = False
@@ -467,18 +474,4 @@ class Runs(Sequence[Run]):
             path: The file to write.
             **options: The command's options, such as `figure="loss-epochs"` or `title`.
         """
-        if not isinstance(path, (str, os.PathLike)):
-            raise ValueError(f"path: found {path!r}, expected a path")  # noqa: TRY004
-        if options.get("out") is not None:
-            raise ValueError("out cannot be combined with path, its other name")
-        if _processes.is_follower():
-            return
-        words = _options.words("report", {**options, "out": path})
-        with tempfile.TemporaryDirectory(prefix="relaxed-") as folder, Job() as job:
-            words.append("--")
-            for index, text in enumerate((self._records, *self._added)):
-                words.append(os.path.join(folder, f"runs{index or ''}.json"))
-                Path(words[-1]).write_text(text, encoding="utf-8")
-            job.start(["report", *words])
-            while not job.has_ended():
-                pass
+        write_report((self._records, *self._added), path, options)

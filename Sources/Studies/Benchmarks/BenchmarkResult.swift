@@ -41,10 +41,10 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     package typealias Extra = (noun: String, text: String)
 
     /// The lines of a small terminal, and those of a large one.
-    private static let screenLines = [23, 40]
+    private static let screenLines = [Terminal.smallHeight, 40]
 
-    /// For each range of sizes, a line that names the fastest contestant, a tie, or undecided leaders. For codecs, a
-    /// line for each bandwidth. Empty if there is nothing to choose from, and if contestants are missing.
+    /// For each range of sizes, a line that names the fastest contestant, a tie, or undecided leaders. For exchanges with codecs, a
+    /// line for each network. Empty if there is nothing to choose from, and if contestants are missing.
     public package(set) var answer: [String] = []
     /// One row for each contestant at each size. Over MPI, only process 0 gets rows.
     public package(set) var rows: [Row] = []
@@ -87,7 +87,7 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
 
     private func findings(within lines: Int) -> String? {
         let others = notesText + Self.text(of: warnings)
-        func fits(_ text: String) -> Bool { (text + others).utf8.count { $0 == UInt8(ascii: "\n") } <= lines }
+        func fits(_ text: String) -> Bool { (text + others).lineCount <= lines }
         var remaining = Self.text(of: answer) + tables
         if fits(remaining) { return remaining }
         // A small screen must keep all answers, and a third of the rest.

@@ -99,7 +99,8 @@ extension CodecInput {
     /// Of a gradient with more nonzeros, evenly spaced elements stand for their neighbours.
     private static let mostSampledNonzeros = 1 << 14
 
-    /// The nonzeros of the real gradients of N `workers`; nil unless their lists are shorter than the vectors.
+    /// The nonzeros of the real gradients of N `workers`; nil unless at most a quarter of the first is nonzero.
+    /// A dense model has many zeros too, behind inactive units, but training sends it whole.
     package func listSample(workers: Int) throws -> ListSample? {
         guard let count = recordedCount else { return nil }
         let sources = Set((0..<workers).map(source)).count
@@ -108,10 +109,13 @@ extension CodecInput {
         for rank in 0..<min(sources, Self.mostSampledGradients) {
             let values = try gradient(count: count, seed: 1, rank: rank).numbers
             // An odd spacing does not keep to one column of a table.
-            if rank == 0 { spacing = (values.count { $0 != 0 } / Self.mostSampledNonzeros) | 1 }
+            if rank == 0 {
+                let nonzeroCount = values.count { $0 != 0 }
+                if 4 * nonzeroCount > count { return nil }
+                spacing = (nonzeroCount / Self.mostSampledNonzeros) | 1
+            }
             let nonzeros = stride(from: 0, to: count, by: spacing).filter { values[$0] != 0 }
             pieces.append(nonzeros.map { $0..<min(count, $0 + spacing) })
-            if rank == 0, !ListSample(count: count, pieces: pieces, population: 1).hasShorterLists { return nil }
         }
         return ListSample(count: count, pieces: pieces, population: Double(sources))
     }

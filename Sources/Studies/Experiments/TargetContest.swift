@@ -28,6 +28,8 @@ package struct TargetContest {
     package let target: RaceTarget
     /// By contestant: the rows needed, or a bound on them. Nil if the budget has left no time, or if its trials failed.
     package let rows: [RowsToTarget?]
+    /// The rows that one worker needs.
+    package let singleRows: Double?
     /// By contestant: why it has no `rows`.
     package let omissions: [String?]
 
@@ -90,6 +92,7 @@ package struct TargetContest {
             throw InputError(at: single.problem.summary.train.name, "gives no target to race for: \(reason)")
         }
         target = found.record
+        singleRows = configs[contestants.count].firstRows
         rows = configs.dropLast().map(\.rowsToTarget)
         omissions = configs.dropLast().map { $0.rowsToTarget == nil ? $0.omission ?? "the time has run out" : nil }
     }

@@ -97,7 +97,7 @@ def test_every_class_of_torch_optim_makes_the_steps_of_a_plain_loop():
         (run,) = train(
             rs.TorchProblem(model, LOSS, (Y, Y.flip(0))),
             optimizer=kind,
-            step_size="auto",
+            step_size=kind(model.parameters()).defaults["lr"],
             **{**IN_ORDER, "workers": 1, "batch_size": 16},
         )
         optimizer = kind(model.parameters())

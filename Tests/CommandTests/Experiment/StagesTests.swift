@@ -32,7 +32,8 @@ struct StagesTests {
         let expected = names.split(separator: " ").map(String.init) + ["other"]
         let record: Timed = try decode(workspace.text("record"))
         #expect(record.stageSeconds?.keys.sorted() == expected.sorted())
-        let table = outcome.output.split(separator: "\n").suffix(expected.count + 1)
+        let lines = outcome.output.split(separator: "\n")
+        let table = lines[...(try #require(lines.lastIndex { $0.hasPrefix("sum") }))].suffix(expected.count + 1)
         #expect(table.map { String($0.prefix { $0 != " " }) } == expected + ["sum"])
     }
 

@@ -43,7 +43,7 @@ import Training
         let others = StudyReport(runs).rows.prefix(2).map(\.rowsToTarget)
         #expect(try StudyReport(study("--algorithm asgd \(options)").runs).rows.map(\.rowsToTarget) == others)
         let advice = "--algorithm asgd,ad-psgd --batch-size 1"
-        #expect(text.contains("To test ad-psgd, too: \(advice)"))
+        #expect(try study(options + " --details").text.contains("To test ad-psgd, too: \(advice)"))
         #expect(try StudyReport(study("\(advice) \(options)").runs).rows.last?.baseline != nil)
     }
 
@@ -62,7 +62,7 @@ import Training
     }
 
     @Test func `a distribution has a run of its own, without its start-up`() throws {
-        let (runs, text) = try study("--algorithm asgd --workers 1,8 --step-size 0.1 --repeats 0 \(virtual)")
+        let (runs, text) = try study("--algorithm asgd --workers 1,8 --step-size 0.1 --repeats 0 --details \(virtual)")
         #expect(runs.map(\.updatesOfTauRun) == [nil, 100_000] && runs[1].updates == 5 * 512)
         let tau = runs[1].staleness.all
         #expect(tau.histogram == [[7, tau.count]] && tau.count > 99_900 && runs[1].staleness.fit != nil)

@@ -15,7 +15,9 @@ import Testing
         let outcome = try workspace.relaxed("\(study) \(options)")
         let run = try StoredRun.all(in: workspace.text("record"))[0]
         #expect(run["train.rows"] == (isHeldOut ? 236_834 : 263_149))
-        #expect(outcome.output.contains("26,315 held out at random") == isHeldOut, "\(outcome.output)")
+        #expect(
+            outcome.output.replacing("\n  ", with: " ").contains("26,315 held out at random") == isHeldOut,
+            "\(outcome.output)")
     }
 
     @Test(arguments: [

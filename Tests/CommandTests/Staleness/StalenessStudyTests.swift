@@ -18,7 +18,9 @@ import Testing
     /// Worker 0 makes one update while each of the other three makes 40.
     @Test func `a straggler is named, although the percentiles hide it`() throws {
         let line = "staleness data --algorithm asgd --workers 4 --repeats 0 --straggler constant:0:40 \(virtual)"
-        let text = try workspace.relaxed(line).output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        #expect(try !workspace.relaxed(line).output.contains("stands out"))
+        let text = try workspace.relaxed(line + " --details").output.split(whereSeparator: \.isWhitespace).joined(
+            separator: " ")
         #expect(
             text.contains(#/asgd 4 2.89 3 120 /#)
                 && text.contains(/worker 0 stands out with a mean tau of 119;/), "\(text)")

@@ -118,7 +118,8 @@ import Testing
         let line =
             "data --algorithm asgd --workers 8 --epochs 2 --repeats 2 --step-size 0.05 --sweep l2=0.007,0.008,0.009"
         let short = try study(line, isDetailed: false)
-        #expect(short.ranges(of: "The target is").count == 3 && !short.contains("excess loss"), "\(short)")
+        #expect(
+            short.ranges(of: "Against the best single worker").count == 3 && !short.contains("excess loss"), "\(short)")
         #expect(
             try study(line).matches(of: /With 8 workers, asgd, l2 (\S+) ends/).map(\.1) == ["0.007", "0.008", "0.009"])
     }

@@ -54,14 +54,16 @@ import Testing
         }
     }
 
-    /// The default output in one line.
+    /// The default output and its details in one line.
     private func answer(_ records: [RunRecord]) -> String {
-        StudyReport(records).text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let report = StudyReport(records)
+        return (report.text + StudyDetails(report).firstTables).split(whereSeparator: \.isWhitespace).joined(
+            separator: " ")
     }
 
     @Test func `the answer begins with what is decided, and says what would decide the rest`() {
         let sharing = "Sharing one model is slower than one worker: at best, 2 workers of asgd take 2.50 times as long."
-        let replicas = "2 workers of Hogwild with replicas"
+        let replicas = "2 workers of hogwild:layout=frequent"
         let undecided = "\(sharing) It is undecided whether \(replicas) reach the target sooner than one, because their"
         var cutShort = race(speedUp: 1.2, noise: 1.3)
         cutShort.lacksTrials = true
@@ -72,7 +74,7 @@ import Testing
             ),
             (
                 race(speedUp: 1.8, rows: 3.6),
-                "\(sharing) Hogwild with replicas is slower than one worker: 2 workers take 2.00 times as long."
+                "\(sharing) hogwild:layout=frequent is slower than one worker: 2 workers take 2.00 times as long."
             ),
             (race(speedUp: 1.03, noise: 1.01), "\(sharing) \(replicas) take as long as one worker, within 10 percent."),
             (race(speedUp: 1.04, noise: 1.05), "\(sharing) \(replicas) take as long as one worker, within 20 percent."),
@@ -92,6 +94,27 @@ import Testing
         }
     }
 
+    @Test(arguments: [1.8, 1.2]) func `a study of two cores fits a small screen, with the answer first`(speedUp: Double)
+    {
+        var runs = records([1, 2], alternative: race(speedUp: speedUp, noise: 1.1))
+        runs += runs.prefix(2).map { run in
+            var run = run
+            run.settings.algorithm = "ad-psgd"
+            return run
+        }
+        let report = StudyReport(runs)
+        #expect(report.text.lineCount < 23 && report.text.hasPrefix(report.answer), "\(report.text)")
+        #expect(report.answer.contains("one worker") && report.text.contains(template.settings.objective))
+        #expect(report.text.components(separatedBy: "█").count > 3 && !report.text.contains("tau averages"))
+    }
+
+    @Test func `a longer study repeats its answer, with tau at the largest N`() {
+        let report = StudyReport(records([1, 2, 4, 8, 16], alternative: race(speedUp: 1.8)))
+        #expect(report.text.hasPrefix(report.answer))
+        #expect(
+            report.text.hasSuffix("hogwild at N = 16: tau averages 12.3, p99 15\n" + report.answer), "\(report.text)")
+    }
+
     @Test func `the table of gains compares all with the best single worker`() {
         var runs = records([1, 2], alternative: race(speedUp: 1.8, noise: 1.1, rows: 1.2))
         for index in [0, 1] {
@@ -101,7 +124,7 @@ import Testing
         let rows = [
             "asgd 1 0.50x 1.00x 2.00x later 2 0.20x 1.00x 5.00x later",
             "hogwild 1 1.00x 1.00x best single worker 2 0.40x 1.00x 2.50x later",
-            "Hogwild with replicas 2 1.80x ± 0.10 1.20x undecided: 0.87x to 2.6x",
+            "hogwild:layout=frequent 2 1.80x ± 0.10 1.20x undecided: 0.87x to 2.6x",
         ]
         #expect(answer(runs).contains(rows.joined(separator: " ")), "\(StudyReport(runs).text)")
         #expect(abs((StudyReport(runs).rows[1].speedOverBaseline ?? 0) - 0.2) < 1e-9)
@@ -151,9 +174,9 @@ import Testing
             [26, 26, 117, 117, 117, 118, 117], "undecided: 0.50x or 1.50x",
             "of 120 ns between the cores. In 1 other timing, it was 26 ns. That multiplied the speed at N = 2 by 3.0 (asgd)."
         ),
-        ([26, 26, 26, 26, 26, 26, 30], "1.50x sooner", "of 26 ns between the cores. 2 workers"),
+        ([26, 26, 26, 26, 26, 26, 30], "1.50x sooner", "of 26 ns between the cores."),
         // The last probes have waited for a core.
-        ([26, 26, 26, 26, 27, 240_000, 240_000], "1.50x sooner", "of 26 ns between the cores. 2 workers"),
+        ([26, 26, 26, 26, 27, 240_000, 240_000], "1.50x sooner", "of 26 ns between the cores."),
         (
             [26, 117, 26, 117, 26, 117, 26], "undecided",
             "was 26 ns to 120 ns. The speeds mix"
@@ -218,7 +241,7 @@ import Testing
         var runs = records([1, 2], alternative: race(speedUp: speedUp))
         runs[3].race = race(speedUp: 1.5)
         let own = "2 workers of hogwild on one shared model reach the target 1.50 times sooner than one worker."
-        #expect(answer(runs).contains("\(own) 2 workers of Hogwild with replicas \(verb) better still"))
+        #expect(answer(runs).contains("\(own) 2 workers of hogwild:layout=frequent \(verb) better still"))
     }
 
     @Test(arguments: [true, false]) func `a straggler that missed its factor is reported`(isOff: Bool) {
@@ -231,7 +254,7 @@ import Testing
         var runs = records([1, 2], alternative: race(speedUp: 3, noise: 3))
         runs[1].race = race(speedUp: 1.5)
         #expect(answer(runs).contains("2 workers of asgd reach the target 1.50 times sooner"))
-        #expect(answer(runs).contains("2 workers of Hogwild with replicas may be better."))
+        #expect(answer(runs).contains("2 workers of hogwild:layout=frequent may be better."))
         runs[3].rival = RivalResult(algorithm: "hogwild:layout=frequent", race: race(speedUp: 1.2, noise: 3))
         #expect(!answer(runs).contains("may be better"))
     }
@@ -286,7 +309,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (1e7, "(asgd) needs 164,000 rows and 16.4 ms"), (2e7, "replicas) needs 164,000 rows and 8.20 ms"),
+        (1e7, "(asgd) needs 164,000 rows and 16.4 ms"), (2e7, "frequent) needs 164,000 rows and 8.20 ms"),
     ])
     func `the single worker of an alternative can be the best one`(speed: Double, text: String) {
         var alternative = race(speedUp: 1)
@@ -329,7 +352,7 @@ import Testing
         // Both the usual tau and half of it have a bar.
         let drawn = lines.filter { $0.contains(/▄+ *█/) }.compactMap(workers)
         #expect(drawn == counts.dropFirst().flatMap { [$0, $0] }, "\(text)")
-        let gains = lines.drop { !$0.contains("rows per second") }.prefix { !$0.hasPrefix("Sharing") }.compactMap(
+        let gains = lines.drop { !$0.contains("rows per second") }.prefix { !$0.contains("tau averages") }.compactMap(
             workers)
         #expect(gains == counts + counts + [cores], "\(text)")
     }

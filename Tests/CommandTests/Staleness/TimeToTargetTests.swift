@@ -1,3 +1,4 @@
+import Experiments
 import Foundation
 import Testing
 
@@ -87,7 +88,8 @@ import Testing
     }
 
     @Test func `all algorithms of a table have one baseline and one target`() throws {
-        let (text, rows) = try study("data --algorithm asgd,gradient-aggregation --workers 8 --epochs 2 --repeats 2")
+        let (text, rows) = try study(
+            "data --algorithm asgd,gradient-aggregation --workers 8 --epochs 2 --repeats 2 --details")
         #expect(rows.count == 2 && Set(rows.map(\.baseline)).count == 1 && Set(rows.map(\.targetLoss)).count == 1)
         #expect(text.contains("The best single worker (\(try #require(rows[0].baseline)))"))
         let ratios = rows.map { ($0.rowsToTarget ?? 0) / ($0.rowsNeeded ?? .nan) }
@@ -115,13 +117,25 @@ import Testing
         #expect(rows[0].targetRows == "training")
     }
 
+    @Test func `the speed-up and the rows needed are drawn against a swept option as the table has them`() throws {
+        let rows = try study("data --algorithm asgd --workers 4 --epochs 2 --repeats 2 --sweep l2=0.001,0.002").rows
+        let report = try ReportFigures([StoredRecord(opening: workspace.folder.path + "/record")])
+        func heights(_ result: String) throws -> [Double?] {
+            try report.figure(named: result + "-by-l2", at: "--figure").curves[0].points.map(\.y)
+        }
+        #expect(try heights("speed-up") == rows.map(\.sooner) && heights("rows-needed") == rows.map(\.rowsNeeded))
+    }
+
     @Test func `a given target is the target`() throws {
         let (text, rows) = try study("data --algorithm asgd --workers 1,2 --epochs 4 --repeats 2 --target-loss 0.6")
         #expect(rows.map(\.targetLoss) == [0.6, 0.6] && rows[1].sooner != nil)
         #expect(try runs().allSatisfy { $0.text("status") == "targetReached" })
         // The long runs stop later than the shortest run that reaches the target, which must not look like a second answer.
+        let explained = try StudyDetails(StudyReport(RunRecords.runs(in: workspace.folder.path + "/record")))
+            .firstTables
         #expect(
-            text.contains("needs \(Quantity.fixed(rows[0].rowsToTarget ?? 0, decimals: 0)) rows")
+            explained.replacing("\n  ", with: " ").contains(
+                "needs \(Quantity.fixed(rows[0].rowsToTarget ?? 0, decimals: 0)) rows")
                 && !text.contains("stopped after"), "\(text)")
     }
 
@@ -187,7 +201,7 @@ import Testing
         let alternative = try #require(try decode(File.self, workspace.text("record")).rivals?.first)
         #expect(try rows.prefix(4).map(\.algorithm) == ["asgd", "asgd", "asgd", "ad-psgd"] && runs().count == 6)
         #expect(alternative.workers == 4 && abs((alternative.speedUp ?? 0) - 4) < 0.01 && alternative.sooner != nil)
-        #expect(alternative.meanTau == nil && alternative.loss == nil && text.contains("synchronous SGD 4 4.00x"))
+        #expect(alternative.meanTau == nil && alternative.loss == nil && text.contains("gradient-aggregation 4 4.00x"))
         #expect(alternative.baseline == "asgd" && rows[0].sooner == 1)
         _ = try study("data --workers 1,2,4,6 --epochs 1 --batch-size 2 --repeats 1 --resume")
         #expect(try decode(File.self, workspace.text("record")).rivals?.map(\.workers) == [6])

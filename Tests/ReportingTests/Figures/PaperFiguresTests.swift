@@ -33,7 +33,7 @@ import Testing
                     run("hogwild", [0: 2, 1: 2, 2: 2, 3: 2, 4: 2], law: "poisson:2", at: place),
                 ]
             }
-        ).stalenessHistogram
+        ).stalenessLaws
     }
 
     @Test(arguments: [60, 90]) func `panels are as wide as their legends`(letters: Int) throws {
@@ -114,9 +114,29 @@ import Testing
         #expect(Figure.top(ofBars: [panel[0]]) == 1)
     }
 
+    @Test func `the figure of tau has the whole overlap, and no law`() throws {
+        var hogwild = run("hogwild", [0: 1, 1: 3], law: "poisson:1")
+        hogwild.staleness.overlap = run("hogwild", [20: 1, 21: 1], law: nil).staleness.all
+        let curves = try figures([hogwild]).figure(named: "tau", at: "--figure").curves
+        #expect(curves.map(\.label) == ["hogwild", "overlap of hogwild"])
+        #expect(curves[1].points.map(\.x) == [20, 21] && curves[1].points.map(\.y) == [0.5, 0.5])
+    }
+
+    @Test func `the tails of tau and of the overlap can be drawn against a swept option`() throws {
+        let runs = zip(Self.places, [UInt64(5), 9]).map { place, most in
+            var hogwild = run("hogwild", [1: 998, 2: 1, most: 1], law: nil, at: place)
+            hogwild.staleness.overlap = run("hogwild", [3: 999, 2 * most: 1], law: nil).staleness.all
+            return hogwild
+        }
+        let heights = try ["p99-staleness", "max-staleness", "p99-overlap", "max-overlap"].map {
+            try figures(runs).figure(named: $0 + "-by-placement", at: "--figure").curves[0].points.map(\.y)
+        }
+        #expect(heights == [[1, 1], [5, 9], [3, 3], [10, 18]])
+    }
+
     @Test func `in a column of a paper, the longest law still leaves one line for each algorithm`() throws {
         let runs = ["asgd", "hogwild"].map { run($0, [0: 8, 1: 2, 2: 1], law: "negative-binomial:0.4:2") }
-        let grid = try PaperLayout(figures(runs).stalenessHistogram.withSharedLabels, size: size("3.3in")).grid
+        let grid = try PaperLayout(figures(runs).stalenessLaws.withSharedLabels, size: size("3.3in")).grid
         let notes = grid.titles.joined().filter { !$0.isEmpty }
         #expect(notes.count == 2 && notes.allSatisfy { $0.hasSuffix(", neg. binomial") }, "\(notes)")
     }

@@ -78,12 +78,13 @@ import Writers
     }
 
     @Test(arguments: [[4], [2, 4], [1, 2, 4, 8, 16, 32, 64]])
-    func `an algorithm has one hue, and no two curves look alike`(workers: [Int]) throws {
+    func `each variant has a colour while they last, and no two curves look alike`(workers: [Int]) throws {
         let report = try figures(runs(["asgd", "dsgd", "asgd:servers=2"], workers: workers))
         let curves = report.figure(.loss, against: .epochs).curves
         #expect(Set(curves.map { [$0.color, $0.dashes, $0.shade] }).count == 3 * workers.count)
-        for curve in curves + report.stalenessByWorkers.curves.filter({ !$0.isDashed }) {
-            #expect(curve.color == (curve.label.hasPrefix("asgd") ? 0 : 2))
+        let byWorkers = report.stalenessByWorkers.curves.filter { !$0.isDashed }
+        for curve in (workers.count <= 5 ? curves : []) + byWorkers {
+            #expect(curve.color == (curve.label.contains("servers") ? 1 : curve.label.hasPrefix("asgd") ? 0 : 2))
         }
     }
 

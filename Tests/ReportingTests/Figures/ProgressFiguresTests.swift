@@ -62,7 +62,7 @@ import Testing
     @Test func `a histogram has the shares of tau, and those of its law`() throws {
         let figure = try figures([
             run(workers: 4, [0: 1, 2: 1], law: nil), run(workers: 2, [0: 1, 1: 3], law: "constant:1"),
-        ]).stalenessHistogram
+        ]).stalenessLaws
         #expect(figure.panels == ["N = 2", "N = 4"] && figure.y.scale == .linear)
         #expect(figure.curves.map { $0.label.prefix { $0 != ")" } } == ["asgd (constant:1", "asgd (no law fits"])
         #expect(figure.curves.map { $0.points.map(\.y) } == [[0.25, 0.75], [0.5, 0.5]])

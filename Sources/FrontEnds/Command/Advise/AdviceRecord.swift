@@ -227,8 +227,11 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let head = header.line("\(workers) workers, \(rate)") + (header.targetLoss.map(advice) ?? adviceInTiers) + "\n"
         if isDetailed { return head + command + "\n" + table.rendered() + remarks }
         let table = shortTable.rendered(width: Terminal.shortWidth)
-        let legend = [(roundTitle, "time to compute and exchange them"), ("speed-up", "over synchronous SGD")]
-            .filter { table.contains($0.0) }.map { "\($0): \($1)" }.joined(separator: "; ")
+        let legend = [
+            (roundTitle, "time to compute and exchange them"), ("speed-up", "over synchronous SGD"),
+            (">", "the search ended there"),
+        ]
+        .filter { table.contains($0.0) }.map { "\($0): \($1)" }.joined(separator: "; ")
         return head.wrapped() + command + "\n" + table + (legend.isEmpty ? "" : legend.wrapped() + "\n")
     }
 

@@ -24,6 +24,8 @@ struct AdviceSearch {
     let team: WorkerTeam
     let batchSize: Int
     private(set) var target: Double?
+    /// The time to the target of one worker, which sends no message.
+    private(set) var singleSeconds: Double?
     /// The rows needed, by N and candidate. The network hardly changes them.
     private var known: [String: RowsToTarget] = [:]
     /// The algorithms without a result, by the reason.
@@ -115,6 +117,7 @@ struct AdviceSearch {
             budget: max(1, share * (end - realClock())), on: machine, team: team, stop: StopRequest()
         ) { progress(.init(label: lines[open[$0]].title, fraction: Double($0) / Double(open.count))) }
         target = contest.target.loss
+        singleSeconds = contest.singleRows.map { $0 / Double(batchSize) * header.computeSeconds }
         for (position, index) in open.enumerated() {
             lines[index].needed = contest.rows[position]
             known[key(lines[index])] = contest.rows[position]

@@ -120,6 +120,10 @@ struct AdviseCommand: VerbCommand {
         }
         progressLine.clear()
         output.note(search?.notes ?? [])
+        if let alone = search?.singleSeconds, records.allSatisfy({ alone < $0.overall.best.seconds(isWithData: true) })
+        {
+            output.note("one worker alone reaches the loss sooner, after \(Quantity.seconds(alone))")
+        }
         try sweep.isRange
             ? write(SweepRecord(header, records), environment, output) : write(records[0], environment, output)
     }

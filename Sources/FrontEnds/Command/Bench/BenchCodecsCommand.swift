@@ -10,6 +10,10 @@ struct BenchCodecsCommand: VerbCommand {
     static let configuration = described(
         "Time each codec next to memcpy, and measure its errors.",
         more: """
+            Examples:
+            relaxed bench codecs -b 1M -e 1M --codec 'bf16;sign'
+            relaxed bench codecs --input gradient.npz
+
             Default sizes: those in an --input file; otherwise 4 MiB. \
             Rates are bytes of float32 per second and worker, at the median time. Below the \
             break-even bandwidth, encoding, sending and decoding take less time than sending the vector uncompressed. \

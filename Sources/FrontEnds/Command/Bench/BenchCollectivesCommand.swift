@@ -11,10 +11,14 @@ struct BenchCollectivesCommand: VerbCommand {
     static let configuration = described(
         "Time AllReduce and other collectives between real threads or on the modelled network.",
         more: """
+            Examples:
+            relaxed bench collectives --workers 2 -b 4K -e 16M
+            relaxed bench collectives --input gradient.npz --workers 64 --clock virtual
+
             algbw is size / median time. busbw is the bus bandwidth of nccl-tests, the least that each worker must move \
             per second: algbw * 2 (N - 1) / N for AllReduce. --algorithm takes \(SweptCollective.allCases.map(\.name).listed("or")). Default: the \
-            first eight; with --clock mpi, ring-allreduce and mpi-allreduce; with --codec, multi-server and the \
-            fastest plain AllReduce. \
+            first eight; with --clock mpi, ring-allreduce and mpi-allreduce; with --codec, all that may be \
+            the fastest. \
             gossip alone compares all graphs, and takes the settings of dsgd, as in gossip:topology=torus. \
             With density, as in ring-allreduce:density=0.001, an AllReduce sums lists of nonzeros. \
             With --input and several values of --bandwidth, it names the best codec for your gradient on each network.

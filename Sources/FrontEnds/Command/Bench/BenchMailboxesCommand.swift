@@ -10,6 +10,9 @@ struct BenchMailboxesCommand: VerbCommand {
     static let configuration = described(
         "Time messages between two workers.",
         more: """
+            Examples:
+            relaxed bench mailboxes -b 8 -e 1M
+
             communicator: messages in one direction, as in collectives. round-trip: a message there and back. window: \
             updates of a vector that the other worker reads, as in asynchronous algorithms. rate is size / time. \
             --placement distances compares cores that are near and far apart.

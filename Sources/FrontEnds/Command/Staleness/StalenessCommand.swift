@@ -16,6 +16,10 @@ struct StalenessCommand: VerbCommand {
         "Measure how stale gradients are, and how much sooner N workers reach a good model.",
         usage: "[DATA] [OPTIONS] [@FILE of options]",
         more: """
+            Examples:
+            relaxed staleness --json study.json
+            relaxed staleness rows.libsvm --algorithm asgd,hogwild --workers 1,8,32
+
             The staleness tau of a gradient is the number of updates that the model received between the worker's read \
             and its write. If there are more workers than cores, they take turns, and tau is not that of N real cores.
             """)

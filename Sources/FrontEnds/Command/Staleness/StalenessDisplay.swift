@@ -20,13 +20,14 @@ struct StalenessDisplay {
     func end(_ records: [RunRecord]) {
         guard let running, !records.isEmpty else { return }
         let report = StudyReport(records)
-        running.show(report.text)
+        running.show(console.emphasizing(report.answer, in: report.text))
         if isDetailed {
             let details = StudyDetails(report)
-            running.show(details.tables + details.runs + StagesTable.text())
+            let rest = details.tables + details.runs + StagesTable.text() + report.repetition
+            running.show(console.emphasizing(report.answer, in: rest))
         } else {
             let saving = writesRecord ? "" : "; \(Options.output.json) saves all results"
-            running.show("\n\(Options.output.details) adds losses, step sizes and each run\(saving)\n")
+            running.show("\(Options.output.details) explains and extends these tables\(saving)\n")
         }
     }
 }

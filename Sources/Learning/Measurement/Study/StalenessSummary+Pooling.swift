@@ -9,14 +9,22 @@ extension StalenessSummary {
     package init(poolingHistogramsOf seeds: [StalenessSummary]) {
         self = seeds[0]
         guard seeds.count > 1 else { return }
+        all.pool(seeds.map(\.all))
+        overlap?.pool(seeds.compactMap(\.overlap))
+        let needsNewFit = fit != nil && !all.histogram.isEmpty
+        fit = needsNewFit ? DelayFitter(all, every: every).fit : nil
+    }
+}
+
+extension StalenessSummary.Distribution {
+    /// Replaces the histogram and its count by the sums of those of `seeds`.
+    fileprivate mutating func pool(_ seeds: [Self]) {
         var countByTau: [UInt64: UInt64] = [:]
         // Each pair is [tau, count]. The limits keep sums from overflowing, whatever a file contains.
-        for pair in seeds.flatMap(\.all.histogram) where pair.count == 2 && pair[1] > 0 {
+        for pair in seeds.flatMap(\.histogram) where pair.count == 2 && pair[1] > 0 {
             countByTau[min(pair[0], 1 << 50), default: 0] += min(pair[1], 1 << 40)
         }
-        all.histogram = countByTau.sorted { $0.key < $1.key }.map { [$0.key, $0.value] }
-        all.count = countByTau.values.reduce(0, +)
-        let needsNewFit = fit != nil && !countByTau.isEmpty
-        fit = needsNewFit ? DelayFitter(all, every: every).fit : nil
+        histogram = countByTau.sorted { $0.key < $1.key }.map { [$0.key, $0.value] }
+        count = countByTau.values.reduce(0, +)
     }
 }

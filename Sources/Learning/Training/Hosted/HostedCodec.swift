@@ -115,11 +115,34 @@ final class HostedSummedCodec: HostedCodec, SummedCodec {
     ]
     private var zeros: [Float] { Array(repeating: 0, count: count) }
 
+    /// A message that travels alone ends with its seed and its step, which decoding needs.
+    private static let trailerBytes = 16
+
+    override func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+        -> Int
+    {
+        let length = try super.encode(vector, draw: draw, into: &bytes)
+        let whole = length + Self.trailerBytes
+        guard whole <= maximumEncodedBytes else { throw .wrongLength(found: whole, expected: maximumEncodedBytes) }
+        bytes.storeBytes(of: draw.seed, toByteOffset: length, as: UInt64.self)
+        bytes.storeBytes(of: draw.step, toByteOffset: length + 8, as: UInt64.self)
+        return whole
+    }
+
+    override func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+        let length = bytes.byteCount - Self.trailerBytes
+        guard length >= 0 else { throw .wrongLength(found: bytes.byteCount, expected: Self.trailerBytes) }
+        let draw = unsafe CodecDraw(
+            seed: bytes.unsafeLoadUnaligned(fromByteOffset: length, as: UInt64.self),
+            step: bytes.unsafeLoadUnaligned(fromByteOffset: length + 8, as: UInt64.self))
+        try decode(bytes.extracting(first: length), draw: draw, into: &vector)
+    }
+
     private func message(of vector: Span<Float>, _ draw: CodecDraw) throws(CodecError) -> ArraySlice<Float> {
         var room = [Float](repeating: 0, count: maximumEncodedBytes / 4)
         var floats = room.mutableSpan
         var bytes = unsafe floats.mutableBytes
-        let length = try encode(vector, draw: draw, into: &bytes)
+        let length = try super.encode(vector, draw: draw, into: &bytes)
         return room[..<(length / 4)]
     }
 

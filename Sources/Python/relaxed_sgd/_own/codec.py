@@ -67,9 +67,12 @@ class OwnCodec(Part):
 
     def _call(self, seed: int, method: Callable[[], Any]) -> Any:
         def timed() -> Any:
-            start = time.perf_counter()
+            # Neither a pause nor further threads may add to the codec's time.
+            computed, start = time.process_time(), time.perf_counter()
             result = method()
-            self._seconds = time.perf_counter() - start
+            self._seconds = min(
+                time.perf_counter() - start, time.process_time() - computed
+            )
             return result
 
         return seeded(in_use(), seed, timed)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 import tempfile
@@ -22,11 +23,20 @@ from .._options import is_list, text_of
 from .._own.parts import Parts
 from .._serving import serve
 from .._session import Session
+from . import plots
+from .reports import as_html, write_report
 
 if TYPE_CHECKING:
     import pandas
 
 _SUBJECTS = ("codecs", "collectives", "mailboxes")
+_PRINTED = (
+    *("tensor", "algorithm", "mailbox", "codec", "workers", "bytes", "bitsPerSecond"),
+    *("latencySeconds", "doneSeconds.p50Seconds", "seconds.p50Seconds"),
+    *("predictedSeconds", "busBytesPerSecond", "bytesPerSecond", "ratio"),
+    *("encodeBytesPerSecond", "decodeBytesPerSecond", "relativeSquaredError"),
+    *("resultRelativeSquaredError", "breakEvenBytesPerSecond"),
+)
 # The types of safetensors. NumPy has no bfloat16, so integers hold its bits.
 _TYPES = {"float32": "F32", "float16": "F16", "uint16": "BF16"}
 
@@ -46,11 +56,31 @@ class Benchmark:
     def __repr__(self) -> str:
         return self.text
 
+    def _repr_html_(self) -> str:
+        return as_html(self.text, lambda: self.to_pandas().filter(_PRINTED))
+
     def to_pandas(self) -> pandas.DataFrame:
-        """A row for each contestant and size or array, with the record's keys."""
+        """A row for each contestant and size or array, with the record's keys.
+
+        The columns that the command prints come first.
+        """
         import pandas
 
-        return pandas.json_normalize(self.record["rows"])
+        frame = pandas.json_normalize(self.record["rows"])
+        first = [column for column in _PRINTED if column in frame]
+        return frame[first + [column for column in frame if column not in first]]
+
+    def plot(self, *, ax: Any = None) -> Any:
+        """Draws the median times with matplotlib, and returns the axes.
+
+        The time of a codec alone is that of encoding and decoding. Several bandwidths or
+        sizes give a line for each contestant, and a single one gives a bar.
+        """
+        return plots.times(self.record.get("totals") or self.record["rows"], ax)
+
+    def report(self, path: str | os.PathLike[str], **options: Any) -> None:
+        """Writes a page, a table or one figure. See `Runs.report`."""
+        write_report([json.dumps(self.record)], path, options)
 
 
 def bench(subject: str, arrays: Any = None, /, **options: Any) -> Benchmark:

@@ -1,4 +1,4 @@
-"""Draws the results of a staleness study with matplotlib."""
+"""Draws the results of studies and benchmarks with matplotlib."""
 
 from __future__ import annotations
 
@@ -14,6 +14,13 @@ from .prices import Row, prices
 
 # Finer bins than these would show mostly noise.
 _MOST_BINS = 64
+# The first of these keys that varies among the rows of a benchmark is its x axis.
+_AXES = {
+    "bitsPerSecond": "bandwidth (bit/s)",
+    "bytes": "bytes",
+    "latencySeconds": "latency (s)",
+    "workers": "workers N",
+}
 
 
 def sooner(records: Sequence[Record], ax: Any) -> Any:
@@ -60,7 +67,8 @@ def _draw_sooner(name: str, rows: list[Row], ax: Any) -> None:
         label=f"{name}: in time to target",
     )
     color = bars[0].get_color()
-    ax.plot(workers, column("speedUp"), "--", color=color, label=f"{name}: in rows/s")
+    speeds = column("speedOverBaseline")
+    ax.plot(workers, speeds, "--", color=color, label=f"{name}: in rows/s")
     if not np.isnan(bounds := column("soonerAtMost")).all():
         label = f"{name}: in time to target, at most"
         ax.plot(workers, bounds, "v", color=color, fillstyle="none", label=label)
@@ -142,6 +150,35 @@ def _edges(counts: Counter[int]) -> Any:
     most = _quantile(counts, 0.999)
     width = most // _MOST_BINS + 1
     return np.arange(0, most + width + 1, width) - 0.5
+
+
+def times(rows: Sequence[Row], ax: Any) -> Any:
+    """Draws the times of a benchmark against the bandwidth or the size, or else as bars."""
+    swept = [key for key in _AXES if len({row.get(key) for row in rows}) > 1]
+    curves: dict[str, list[Row]] = defaultdict(list)
+    for row in rows:
+        words = [row.get(key) for key in ("algorithm", "mailbox")]
+        words.append(row.get("givenCodec") or row.get("codec"))
+        words += [f"{key}={row[key]:g}" for key in swept[1:]]
+        curves[" ".join(filter(None, words))].append(row)
+    ax = _comparison.axes(ax)
+    if not swept:
+        ax.barh(list(curves), [_seconds(own[0]) for own in curves.values()])
+        ax.invert_yaxis()
+        ax.set(xlabel="median seconds")
+        return ax
+    for name, own in curves.items():
+        points = sorted((row[swept[0]], _seconds(row)) for row in own)
+        ax.loglog(*zip(*points), marker=".", label=name)
+    ax.set(xlabel=_AXES[swept[0]], ylabel="median seconds")
+    return _comparison.with_legend(ax)
+
+
+def _seconds(row: Row) -> float:
+    if timed := row.get("doneSeconds") or row.get("seconds"):
+        return float(timed["p50Seconds"])
+    rates = row["encodeBytesPerSecond"], row["decodeBytesPerSecond"]
+    return float(sum(row["bytes"] / rate for rate in rates))
 
 
 FIGURES: dict[str, Callable[[Sequence[Record], Any], Any]] = {

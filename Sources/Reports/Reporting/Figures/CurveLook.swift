@@ -24,9 +24,17 @@ extension CurveLook {
     /// last, because pale dots are hard to see in print.
     init(hue: Int, place index: Int) { self.init(color: hue, dash: index % 5, shade: index / 5 % 3) }
 
-    /// The look of each curve, given the hue of its algorithm. If too many curves share a hue (see `fit`), each curve
-    /// gets its own colour instead.
+    /// The look of each curve, given the hue of its algorithm. While the colours last, each curve has one of its own:
+    /// the first of each hue keeps it, and the others take unused ones. If too many curves share a hue (see `fit`), no
+    /// curve keeps it.
     static func all(hues: [Int]) -> [CurveLook] {
+        var unused = AlgorithmColors.names.indices.filter { !hues.contains($0) }[...]
+        if hues.count <= AlgorithmColors.names.count {
+            return hues.indices.map { index in
+                let place = hues[..<index].count { $0 == hues[index] }
+                return CurveLook(color: place == 0 ? hues[index] : unused.removeFirst(), dash: place % 5)
+            }
+        }
         guard fit(hues) else { return hues.indices.map { CurveLook(color: Figure.Curve.color(ofSeries: $0)) } }
         return hues.indices.map { index in
             CurveLook(hue: hues[index], place: hues[..<index].count { $0 == hues[index] })

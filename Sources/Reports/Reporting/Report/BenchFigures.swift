@@ -19,7 +19,8 @@ extension ReportFigures {
             let shown = sweeps.filter { $0.timesCodecAlone == ofCodecs }
             return Self.figure(
                 name, title: title, caption: caption, y: "GB/s", shown,
-                { bytesPerSecond($0).map { $0 / 1e9 } }, limit: { $0.copyBytesPerSecond.map { $0 / 1e9 } })
+                { bytesPerSecond($0).map { $0 / 1e9 } }, limit: { $0.copyBytesPerSecond.map { $0 / 1e9 } },
+                drawsLinks: !ofCodecs)
         }
         return [
             Self.byBandwidth(all), codecError, breakEven, Self.timeToMix(sweeps),
@@ -164,11 +165,11 @@ extension ReportFigures {
 
     /// Makes a figure with a curve of `value` for each sweep, and dashed reference curves of `limit`. With
     /// `isPrediction`, each sweep has its prediction as a reference. Otherwise each record has one reference, its
-    /// memcpy.
+    /// memcpy, or with `drawsLinks` the rate of its modelled links.
     private static func figure(
         _ name: String, title: String, caption: String, y: String, _ sweeps: [BenchSweep],
         _ value: (StoredRecord.BenchRow) -> Double?, limit: (StoredRecord.BenchRow) -> Double?,
-        isPrediction: Bool = false
+        isPrediction: Bool = false, drawsLinks: Bool = false
     ) -> Figure {
         let sweeps = sweeps.filter { !$0.points(value).isEmpty }
         let files = sweeps.map(\.file).distinct
@@ -199,7 +200,15 @@ extension ReportFigures {
                     color: isPrediction || files.count > 1 ? color : Figure.Curve.grey, isDashed: true))
             curves[curves.count - 1].isPrediction = isPrediction
         }
-        let dashed = isPrediction ? " Dashed: the switch model's prediction." : " Dashed: memcpy, for comparison."
+        let links = drawsLinks ? sweeps.filter { $0.linkBytesPerSecond != nil }.grouped(by: \.linkBytesPerSecond) : []
+        for sweep in links.map({ $0[0] }) {
+            let rate = sweep.linkBytesPerSecond ?? 0
+            let name = "link, " + Quantity.bitRate(8 * rate)
+            curves.append(
+                Figure.Curve(name, sweep.points { _ in rate / 1e9 }, color: Figure.Curve.grey, isDashed: true))
+        }
+        let reference = links.isEmpty ? "memcpy, for comparison" : "the rate of the modelled link"
+        let dashed = " Dashed: \(isPrediction ? "the switch model's prediction" : reference)."
         var figure = Figure(
             name, title: title, caption: caption + (curves.contains(where: \.isDashed) ? dashed : ""),
             x: .ofSizes(curves.flatMap(\.points).map(\.x)), y: .init(y, .logarithmic),
@@ -215,6 +224,9 @@ private struct BenchSweep {
     let file: String
     /// Never empty. The rows agree in their contestant, N, bandwidth and distance, so the first stands for all.
     var rows: [StoredRecord.BenchRow]
+
+    /// Nil unless the network is modelled, and has equal links.
+    var linkBytesPerSecond: Double?
 
     var bitsPerSecond: Double? { rows[0].bitsPerSecond }
     var timesCodecAlone: Bool { rows[0].codec != nil && rows[0].algorithm == nil }
@@ -234,7 +246,9 @@ private struct BenchSweep {
                     sweeps[open].rows.append(row)
                 } else {
                     let name = row.name + (alike.isEmpty ? "" : " #\(alike.count + 1)")
-                    sweeps.append(BenchSweep(name: name, file: file, rows: [row]))
+                    let ofRecord = record.content.cost?.secondsPerMegabyte.flatMap { $0 > 0 ? 1e6 / $0 : nil }
+                    let link = record.content.links == nil ? row.bitsPerSecond.map { $0 / 8 } ?? ofRecord : nil
+                    sweeps.append(BenchSweep(name: name, file: file, rows: [row], linkBytesPerSecond: link))
                 }
             }
             return sweeps
@@ -245,7 +259,9 @@ private struct BenchSweep {
     var namedByCodec: BenchSweep {
         guard rows[0].codec != nil, let collective = rows[0].algorithm else { return self }
         let mark = rows.allSatisfy { $0.isWithinErrorLimit == false } ? rows[0].markOfError : ""
-        return BenchSweep(name: String(name.trimmingPrefix(collective + " ")) + mark, file: file, rows: rows)
+        return BenchSweep(
+            name: String(name.trimmingPrefix(collective + " ")) + mark, file: file, rows: rows,
+            linkBytesPerSecond: linkBytesPerSecond)
     }
 
     func points(_ value: (StoredRecord.BenchRow) -> Double?) -> [Figure.Point] {

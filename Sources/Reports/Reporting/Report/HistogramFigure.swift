@@ -1,4 +1,4 @@
-// Makes the figure of the histograms of the staleness tau, with their fitted distributions.
+// Makes the figure of the histograms of the staleness tau, with the overlap or with fitted distributions.
 
 import Measurement
 import Platform
@@ -7,6 +7,8 @@ import Writers
 extension ReportFigures {
     /// The maximum number of panels. More would not fit into a PNG file, or onto a page of paper.
     private static let mostPanels = 48
+    /// More histograms in one panel would hide each other.
+    private static let mostInPanel = 2
 
     /// The histogram of one group of runs.
     private struct TauHistogram {
@@ -31,8 +33,7 @@ extension ReportFigures {
     private static func histograms(of series: [(name: String, groups: [RunGroup])], swept: [SweptSetting])
         -> [TauHistogram]
     {
-        // More than two histograms in one panel would hide each other.
-        let separatesSeries = series.count > 2
+        let separatesSeries = series.count > mostInPanel
         var histograms: [TauHistogram] = []
         for (index, (name, groups)) in series.enumerated() {
             for group in groups {
@@ -53,16 +54,22 @@ extension ReportFigures {
         return histograms.sorted { $0.sortKey.lexicographicallyPrecedes($1.sortKey) }
     }
 
-    /// The histogram of tau over all seeds and its fitted distribution, with a panel for each point of a sweep.
-    var stalenessHistogram: Figure {
+    /// The histograms of tau and of the overlap over all seeds, with a panel for each point of a sweep.
+    var stalenessHistogram: Figure { histogram(withLaws: false) }
+
+    /// The histograms of tau with their fitted distributions and their speeds.
+    var stalenessLaws: Figure { histogram(withLaws: true) }
+
+    private func histogram(withLaws: Bool) -> Figure {
         let groups = groups.compactMap { $0.filter(Self.hasHistogram) }
         let settings = SweptSetting.all(in: groups)
         let series = groups.series(without: Set(settings.map(\.name)))
+        let separatesSeries = series.count > Self.mostInPanel
         let entries = Self.histograms(of: series, swept: settings)
         let panels = entries.map(\.panel).distinct
         let shown = panels.prefix(Self.mostPanels)
         let hasLongTail = entries.contains { TauBins.hasLongTail($0.run.staleness.all) }
-        let hues = series.map { $0.groups[0].hue }
+        let looks = CurveLook.all(hues: series.map { $0.groups[0].hue })
         var curves: [Figure.Curve] = []
         var table = CSVRow.text(["series", "panel", "seed", "firstTau", "lastTau", "share", "fittedShare", "law"])
         for panel in panels {
@@ -83,9 +90,23 @@ extension ReportFigures {
                     ])
                 }
                 guard shown.contains(panel) else { continue }
-                // If both histograms of a panel have the same hue, distinguish them by dash and shade.
-                let variant = series.count == 2 && hues[0] == hues[1] ? entry.seriesIndex : 0
-                let look = CurveLook(color: hues[entry.seriesIndex], dash: variant, shade: variant)
+                let look = looks[entry.seriesIndex]
+                guard withLaws else {
+                    var drawn = [bins.bars(separatesSeries ? "tau" : name, shares, look)]
+                    if let overlap = run.staleness.overlap {
+                        let own = TauBins(for: [overlap], isGeometric: hasLongTail)
+                        let label = separatesSeries ? "overlap" : "overlap of \(name)"
+                        drawn.append(
+                            own.bars(
+                                label, own.shares(of: overlap), CurveLook(color: Figure.Curve.grey, dash: look.dash)))
+                    }
+                    for index in drawn.indices {
+                        drawn[index].panel = heading
+                        drawn[index].sharedLabel = drawn[index].label
+                    }
+                    curves += drawn
+                    continue
+                }
                 var drawn = bins.curves(of: name, shares, fitted: fitted, run.staleness, look)
                 for index in drawn.indices { drawn[index].panel = heading }
                 let isAmbiguous = panelEntries.count { $0.run.settings.algorithmName == run.settings.algorithmName } > 1
@@ -96,12 +117,14 @@ extension ReportFigures {
                 curves += drawn
             }
         }
+        let hasOverlap = entries.contains { $0.run.staleness.overlap != nil }
+        let onOverlap = hasOverlap ? " Grey: the overlap, which also counts the writes in flight." : ""
         let hasWideBins = curves.contains { $0.barWidths.contains { $0 > 1 } }
         var figure = Figure(
-            "staleness-histogram", title: "Distribution of tau",
-            caption:
-                "Bars: the share of updates with each tau, over all seeds. Lines: fitted probability distributions."
-                + (entries.contains { !$0.pace.isEmpty }
+            withLaws ? "staleness-laws" : "staleness-histogram", title: "Distribution of tau",
+            caption: "Bars: the share of updates with each tau, over all seeds."
+                + (withLaws ? " Lines: fitted probability distributions." : onOverlap)
+                + (withLaws && entries.contains { !$0.pace.isEmpty }
                     ? " Speeds are those of these runs alone. Age: the mean time from a gradient's read to its update."
                     : "")
                 + (hasLongTail ? "" : " Each panel shows at least 99.5 percent of the updates."),
@@ -189,6 +212,12 @@ struct TauBins {
         }
     }
 
+    fileprivate func bars(_ label: String, _ shares: [Double], _ look: CurveLook) -> Figure.Curve {
+        var bars = look.curve(label, points(shares))
+        bars.barWidths = zip(ranges, shares).filter { $1 > 0 }.map { range, _ in Double(range.count) }
+        return bars
+    }
+
     /// The bars of the series `name`, and the line of its fitted distribution. `fitted` has the heights of that line.
     fileprivate func curves(
         of name: String, _ shares: [Double], fitted: [Double]?, _ staleness: StalenessSummary, _ look: CurveLook
@@ -198,8 +227,7 @@ struct TauBins {
         line.sharedLabel = name + ", fitted"
         // A constant delay has a single bar, so no line is drawn for it.
         let hasLine = line.points.count > 1
-        var bars = look.curve(name + (hasLine ? "" : law.map { " (\($0))" } ?? ""), points(shares))
-        bars.barWidths = zip(ranges, shares).filter { $1 > 0 }.map { range, _ in Double(range.count) }
+        var bars = bars(name + (hasLine ? "" : law.map { " (\($0))" } ?? ""), shares, look)
         bars.sharedLabel = name
         return hasLine ? [bars, line] : [bars]
     }

@@ -60,7 +60,9 @@ package struct ReportFigures: Sendable {
     /// distribution.
     var staleness: [Figure] {
         let costs = [speedUpToTarget] + excessLosses + otherStalenessCosts + [stalenessCost]
-        let ofTau = [stalenessByWorkers, stalenessHistogram, scaledStaleness, scaledOverlap, stalenessTail]
+        let ofTau = [
+            stalenessByWorkers, stalenessHistogram, scaledStaleness, scaledOverlap, stalenessTail, stalenessLaws,
+        ]
         return (costs + ofTau).filter { !$0.isEmpty }
     }
 
@@ -78,6 +80,7 @@ package struct ReportFigures: Sendable {
     /// The figure with this name. If there is none, the error lists all names.
     package func figure(named name: String, at option: String) throws(InputError) -> Figure {
         let all = all
+        if name == "tau" { return try figure(named: stalenessHistogram.name, at: option) }
         if let figure = all.first(where: { $0.name == name }) { return figure }
         let transposed = results.lazy.flatMap { heatMaps(of: $0, isTransposed: true) }
         if let figure = transposed.first(where: { $0.name == name }) { return figure }

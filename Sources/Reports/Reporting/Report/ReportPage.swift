@@ -18,7 +18,7 @@ extension ReportFigures {
         if survey != nil {
             return Self.document(title: title ?? surveyTitle, theme: theme, try surveyBody(targetLoss: targetLoss))
         }
-        var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + verdictOnRuns + warningList + stalenessFindings
+        var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + verdictOnRuns + warningList
         page += ModelCheck.section(for: groups)
         var withTarget = self
         let needsCommonTarget = groups.count > 1 && !hasStudyTarget
@@ -26,7 +26,7 @@ extension ReportFigures {
         let layout = PageLayout(withTarget)
         // Two figures fill a row of the page.
         for figures in layout.answers.prefix(2) { page += try Self.section(figures) }
-        page += studySection()
+        page += studySection() + stalenessFindings
         for figures in layout.answers.dropFirst(2) { page += try Self.section(figures) }
         page += runsSection(targetLoss: targetLoss)
         for figures in layout.details { page += try Self.section(figures) }

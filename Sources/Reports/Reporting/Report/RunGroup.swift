@@ -121,8 +121,7 @@ struct RunGroup {
         return keys
     }
 
-    /// Assigns the look of each group's curves. Each algorithm has one hue, and its curves differ in shade and dash,
-    /// unless there are too many.
+    /// Assigns the look of each group's curves. Each variant has a colour, and each N a dash pattern, unless there are too many.
     private static func setLooks(of groups: inout [RunGroup]) {
         let hues = AlgorithmColors.hues(of: groups.map { $0.runs[0].settings.algorithmName })
         let series = Array(groups.indices).grouped { groups[$0].algorithm }
@@ -142,10 +141,10 @@ struct RunGroup {
                 // own dash pattern or its own colour.
                 groups[index].ownLook =
                     switch (keepsHues, series.count, workerCounts.count) {
+                    case (_, 2...7, 2...5): CurveLook(color: seriesLooks[seriesIndex].color, dash: countIndex)
                     case (true, _, 2...5) where sameHue.count <= 3:
                         CurveLook(color: hues[index], dash: countIndex, shade: shade)
-                    case (false, 2...7, ...5): CurveLook(color: seriesIndex, dash: countIndex)
-                    case (false, ...5, ...7): CurveLook(color: countIndex, dash: seriesIndex)
+                    case (false, ...5, 2...7): CurveLook(color: countIndex, dash: seriesIndex)
                     default: usualLooks[index]
                     }
             }

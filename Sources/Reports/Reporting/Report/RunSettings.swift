@@ -89,6 +89,10 @@ struct RunSettings {
                 names.formUnion(differing(alike.map(\.values)))
             }
         }
+        // A run without messages records no clock, but has the native one.
+        if all.allSatisfy({ $0.values[Setting.clock.name, default: "native"] == "native" }) {
+            names.remove(Setting.clock.name)
+        }
         // The clock is enough to tell a real run from its simulation, so drop the settings that follow from the clock.
         let byClock = Dictionary(grouping: all.map(\.values)) { $0[Setting.clock.name] }
         if byClock["mpi"] != nil && names.contains(Setting.clock.name) {

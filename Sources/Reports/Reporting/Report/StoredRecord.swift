@@ -77,6 +77,8 @@ package struct StoredRecord: Decodable, Sendable {
         let runs: [RunRecord]?
         /// From `bench`. The rows of `topology` have other keys, and no figure needs them.
         let rows: [BenchRow]?
+        /// From `bench collectives` on a modelled network.
+        let cost: Link?
         /// From `bench codecs` on tensors: one row for each codec.
         let totals: [BenchRow]?
         /// From `simulate`.
@@ -100,6 +102,9 @@ package struct StoredRecord: Decodable, Sendable {
         /// The codecs or exchanges that a benchmark recommends.
         let choices: [UntypedValue]?
     }
+
+    /// The equal links of a modelled network.
+    struct Link: Decodable, Sendable { let secondsPerMegabyte: Double? }
 
     /// The path of the file.
     private(set) var path = ""

@@ -13,6 +13,8 @@ struct SweepResult {
     var canSpanDecades = true
     /// The run's value before training, for results where lower is better; otherwise nil.
     var initial: (RunRecord) -> Double? = { _ in nil }
+    /// The value of a whole group, if it is no mean over its runs.
+    var ofGroup: ((RunGroup) -> Estimate?)?
     let value: (RunRecord) -> Double?
 
     static func all(hasTest: Bool, tauLabel: String) -> [SweepResult] {
@@ -34,13 +36,50 @@ struct SweepResult {
                 name: "updates-per-second", label: "updates per second", value: RunColumn.updatesPerSecond.value),
             SweepResult(
                 name: "seconds-to-target", label: "seconds to the target", value: RunColumn.secondsToTarget.value),
+        ] + tails(of: "staleness", label: tauLabel) { $0.countsTau ? $0.all : nil }
+            + tails(of: "overlap", label: tauLabel.replacing("tau", with: "overlap"), \.overlap)
+    }
+
+    /// The 99th percentile and the maximum of a distribution, over all seeds.
+    private static func tails(
+        of name: String, label: String, _ distribution: @escaping (StalenessSummary) -> StalenessSummary.Distribution?
+    ) -> [SweepResult] {
+        [("p99", "p99 of", 0.99), ("max", "largest", 1)].map { prefix, words, share in
+            func tail(_ runs: [RunRecord]) -> Double? {
+                let histograms = runs.compactMap { distribution($0.staleness)?.histogram.filter { $0.count == 2 } }
+                return histograms.isEmpty ? nil : Double(StalenessTable.percentiles([share], of: histograms)[0])
+            }
+            return SweepResult(
+                name: "\(prefix)-\(name)", label: "\(words) \(label)",
+                ofGroup: { tail($0.runs).map { Estimate([$0]) } },
+                value: { tail([$0]) })
+        }
+    }
+
+    /// The results of a study, each against the best single worker of its race.
+    static func all(of configs: [StudiedConfig]) -> [SweepResult] {
+        func result(_ name: String, _ label: String, _ ratio: @escaping (TimeToTarget) -> MeasuredRatio?) -> SweepResult
+        {
+            func estimate(_ run: RunRecord) -> Estimate? {
+                let config = configs.first { !$0.isAlternative && $0.runs.contains { $0.identity == run.identity } }
+                guard let time = config?.timeToTarget, !time.own.isLowerBound, let ratio = ratio(time) else {
+                    return nil
+                }
+                return Estimate(mean: ratio.value, standardError: ratio.standardError)
+            }
+            return SweepResult(
+                name: name, label: label, ofGroup: { estimate($0.runs[0]) }, value: { estimate($0)?.mean })
+        }
+        return [
+            result("speed-up", "speed-up in time to the target", \.speedUp),
+            result("rows-needed", "rows needed, over one worker's", \.rowsNeeded),
         ]
     }
 
     /// The mean over the seeds; nil if any run diverged or has no result, because a mean of the others would look too
     /// good.
     func estimate(of group: RunGroup) -> Estimate? {
-        Estimate(.result, of: group.runs, value).flatMap { $0.mean.isFinite ? $0 : nil }
+        (ofGroup.map { $0(group) } ?? Estimate(.result, of: group.runs, value)).flatMap { $0.mean.isFinite ? $0 : nil }
     }
 
     /// The largest value before training, which caps the scales; nil if the result has no such value.
@@ -61,7 +100,9 @@ extension ReportFigures {
     /// Each result against each swept setting, such as `loss-by-step-size`, and then the heat maps.
     var sweeps: [Figure] { results.flatMap { result in curves(of: result) + heatMaps(of: result) } }
 
-    var results: [SweepResult] { SweepResult.all(hasTest: hasTest, tauLabel: tauLabel) }
+    var results: [SweepResult] {
+        SweepResult.all(hasTest: hasTest, tauLabel: tauLabel) + SweepResult.all(of: studiedConfigs)
+    }
 
     /// A result against each swept setting, with a curve for each combination of the other settings.
     func curves(of result: SweepResult) -> [Figure] { swept.map { figure(result, by: $0) }.filter { !$0.isEmpty } }
@@ -122,7 +163,8 @@ extension ReportFigures {
         var figure = Figure(
             "\(result.name)-by-\(setting.name)",
             title: "\(result.label.asTitle) against \(setting.label)".replacing(" (updates)", with: ""),
-            caption: "Means over seeds; error bars are ± one standard error."
+            caption: (result.ofGroup == nil ? "Means over seeds; error" : "Over all seeds, without mere bounds. Error")
+                + " bars are ± one standard error."
                 + (hasDiverged ? " A cross at the top marks a value at which a run diverged." : ""),
             x: x, y: y, .curves(curves))
         figure.table = table

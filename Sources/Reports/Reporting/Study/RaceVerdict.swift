@@ -36,10 +36,12 @@ struct RaceVerdict {
     }
 
     /// All that the race has shown.
-    var sentences: [String] { conclusions + [onTarget] }
+    var sentences: [String] {
+        (answer.isEmpty ? [] : [answer.joined(separator: " ")]) + hints + [onSeeds, onTarget].compactMap(\.self)
+    }
 
-    /// The answer, the tolerated tau, and what to try next.
-    var conclusions: [String] { (answer.isEmpty ? [] : [answer.joined(separator: " ")]) + onTolerances + advice }
+    /// The tolerated tau, and what to try next.
+    var hints: [String] { onTolerances + [onTestRows, onExample].compactMap(\.self) }
 
     // MARK: The answer
 
@@ -105,11 +107,13 @@ struct RaceVerdict {
         let ofAlgorithm = isAllSharing || names.count > 1 ? " of \(best.config.label)" : ""
         let doubt = best.config.lackedCores ? " (which lacked cores)" : ""
         let workers = (named.count > 1 ? "at best, " : "") + "\(best.config.workers) workers\(ofAlgorithm)\(doubt)"
-        let sentence = "\(subject) slower than one worker\(scope): \(workers) take \(best.times) as long."
-        return [best.config.isAlternative ? sentence.asTitle : sentence]
+        return ["\(subject) slower than one worker\(scope): \(workers) take \(best.times) as long."]
     }
 
     // MARK: The target
+
+    /// The line above the table of gains.
+    var heading: String { "Against the best single worker, to a \(timeToTarget.target.text(for: configs[0].record)):" }
 
     /// The target, and what the best single worker needs for it.
     var onTarget: String {
@@ -159,9 +163,7 @@ struct RaceVerdict {
 
     // MARK: What to try next
 
-    private var advice: [String] { [onSeeds, onTestRows, onExample].compactMap(\.self) }
-
-    private var onSeeds: String? {
+    var onSeeds: String? {
         let lackingSeeds = configs.filter { $0.race?.lacksSeeds == true }
         guard let made = lackingSeeds.compactMap(\.race?.own?.seeds).min(),
             let chosen = lackingSeeds.compactMap(\.race?.chosenSeeds).max()

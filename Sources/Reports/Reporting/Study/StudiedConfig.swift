@@ -100,12 +100,8 @@ struct StudiedConfig {
     var isAlternative: Bool { runs.isEmpty }
     var name: String { record.variantName(of: algorithm) }
     var workers: Int { record.settings.workers }
-    /// The name for people. An alternative is called what it is, because the user has not chosen it by its name.
-    var label: String {
-        guard isAlternative else { return nameInReport ?? name }
-        let kind = hasReplicas ? "Hogwild with replicas" : "synchronous SGD"
-        return kind + name.dropFirst(algorithm.count)
-    }
+    /// The name in tables and sentences.
+    var label: String { (isAlternative ? nil : nameInReport) ?? name }
     /// Whether this alternative is Hogwild with replicas. The other kind is synchronous SGD.
     var hasReplicas: Bool { isAlternative && algorithm.contains("layout=") }
     /// Whether the study only wanted its speed: it is gossip that nobody has named, or an alternative that was faster
@@ -116,7 +112,7 @@ struct StudiedConfig {
     /// Whether each worker keeps its own state of the optimizer, while the run of one worker has a single state.
     var hasSeparateStates: Bool { runs.contains { $0.optimizerState == "own" } }
     static let meaningOfReplicas =
-        "With replicas, each worker updates its own weights, and merges them often."
+        "With a layout, each worker of hogwild updates a replica of the weights, and merges it often."
     /// Whether the rows needed of workers without a lock come from a replay on one thread.
     var hasReplayedRaces: Bool { timeToTarget?.own.isReplayed == true && writesInPlace }
     static let meaningOfReplayed =

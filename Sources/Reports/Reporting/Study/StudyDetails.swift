@@ -34,6 +34,7 @@ package struct StudyDetails {
         let findings = StalenessFindings(records)
         let onGradients = configs.contains { $0.gradientError != nil } ? [StalenessFindings.meaningOfGradientError] : []
         let explained = [
+            ("What the first tables mean", [firstTables]),
             (
                 "The final loss, and the excess loss of N workers where it was measured",
                 [StudyTable(excessLossesOf: configs).text, Paragraphs.wrapped(findings.furtherSentences)]
@@ -62,15 +63,24 @@ package struct StudyDetails {
             }.joined()
     }
 
+    /// The legends of the default output, and the remarks on its workers, seeds and timings.
+    package var firstTables: String {
+        let onGains = RaceVerdict.all(of: configs).flatMap { verdict in
+            [verdict.onTarget, verdict.onSeeds] + StudyColumn.remarks(onGainsOf: verdict.configs) + verdict.hints
+        }
+        let sentences =
+            [TauTable.title + "."] + TauTable(configs).explanations + onGains.compactMap(\.self)
+            + StudyDistance(configs).sentences
+        let shown = StudyReport(records).text
+        return Paragraphs.wrapped(sentences.filter { !shown.contains(Paragraphs.wrapped([$0])) })
+    }
+
     /// The remarks under the table of the trials.
     private var onTrials: [String] {
-        let alternatives = configs.filter(\.isAlternative).map {
-            "To run \($0.label), use \(Setting.algorithm) \($0.algorithm)"
-        }.distinct
         let hasOwnTarget = configs.contains { $0.timeToTarget?.target.isGiven == false }
         let target =
             "The target lies 95% of the way from a model that has learnt nothing to the best loss of one worker."
-        return (hasOwnTarget ? [target] : []) + alternatives
+        return hasOwnTarget ? [target] : []
     }
 
     /// The remarks under the table of the runs.

@@ -35,17 +35,35 @@ package struct StudyReport {
         return try JSONOutput.text(of: content)
     }
 
-    /// The default output. No part of it is left out for lack of room.
+    /// The default output. It begins with the answer, and gives up its hints and its empty lines to fit a small screen.
+    /// If it cannot fit, it also ends with the answer.
     package var text: String {
         if records.isEmpty { return "" }
-        let verdicts = RaceVerdict.all(of: configs)
+        let brief = sections(withHints: false)
+        let screens = [Paragraphs.joined(sections(withHints: true)), Paragraphs.joined(brief), brief.joined()]
+        // The command adds a line of its own, and often a note.
+        let fitting = screens.first { $0.lineCount + 2 <= Terminal.smallHeight }
+        return fitting ?? (screens[2].lineCount < Terminal.smallHeight ? screens[2] : screens[0] + repetition)
+    }
+
+    /// Which workers reach the target first; empty if the study cannot tell.
+    package var answer: String {
+        Paragraphs.wrapped(verdicts.map { $0.answer.joined(separator: " ") }.filter { !$0.isEmpty })
+    }
+
+    /// What a long output says at its end, after an empty line.
+    package var repetition: String { "\n" + Paragraphs.wrapped(TauTable(configs).atLargestN) + answer }
+
+    private var verdicts: [RaceVerdict] { RaceVerdict.all(of: configs) }
+
+    private func sections(withHints: Bool) -> [String] {
         let keysWithVerdict = verdicts.map(\.configs[0].raceKey)
         let withoutVerdict = configs.filter { !keysWithVerdict.contains($0.raceKey) }
-        var sections = [warnings, tauSection]
-        sections += verdicts.map { TimeToTargetSection($0).text }
+        var sections = [answer + warnings, tauSection]
+        sections += verdicts.map { TimeToTargetSection($0).text(withHints: withHints) }
         sections.append(speedSection(of: withoutVerdict))
         sections.append(Paragraphs.wrapped(divergences + findings.onLoss + findings.omissions))
-        return Paragraphs.joined(sections)
+        return sections
     }
 
     /// The tables of a quick study, for the progress of a full one.

@@ -57,8 +57,24 @@ struct TauTable {
 
     /// The table, its legend, and the sentences on it.
     func text(width: Int = Terminal.shortWidth) -> String {
-        let sentences = ([groups.isEmpty ? nil : legend] + remarks).compactMap(\.self)
-        return table(width: width) + sentences.map { $0.printable.wrapped(to: width) + "\n" }.joined()
+        table(width: width) + (explanations + onFreshGradients).map { $0.printable.wrapped(to: width) + "\n" }.joined()
+    }
+
+    /// The table without its `explanations`.
+    var short: String { table(width: Terminal.shortWidth) + Paragraphs.wrapped(onFreshGradients) }
+
+    /// The legend, and the sentences on workers that stand out.
+    var explanations: [String] {
+        (groups.isEmpty ? [] : [legend]) + (hasOverlap ? [StudyColumn.meaningOfOverlap] : []) + onUnusualWorkers
+    }
+
+    /// A line for each of the histograms with the most workers.
+    var atLargestN: [String] {
+        configs.filter { $0.workers == configs.last?.workers }.map { config in
+            let overlap = config.overlap.map { "; overlap \(Quantity.short($0.mean, error: 0))" } ?? ""
+            return
+                "\(config.title): tau averages \(config.meanTauText ?? "-"), p99 \(Quantity.whole(config.p99Tau ?? 0))\(overlap)"
+        }
     }
 
     private func table(width: Int) -> String {
@@ -94,11 +110,6 @@ struct TauTable {
         let counts = configs.compactMap(\.updatesWithTau).sorted()
         let range = (counts.prefix(1) + counts.suffix(1)).map { Quantity.grouped($0) }.distinct
         return " \(configs.count == 1 ? "The" : "Each") histogram has \(range.joined(separator: " to ")) updates."
-    }
-
-    /// The sentences on workers that stand out, and on the configurations without a histogram.
-    private var remarks: [String] {
-        (hasOverlap ? [StudyColumn.meaningOfOverlap] : []) + onUnusualWorkers + onFreshGradients
     }
 
     var onUnusualWorkers: [String] {

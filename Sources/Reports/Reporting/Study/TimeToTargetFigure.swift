@@ -31,8 +31,7 @@ extension ReportFigures {
                     series.name, row.workers, row.speedUp, row.rowsNeeded, row.sooner, low, high, row.soonerAtMost,
                 ])
             }
-            let name = configs[0].isAlternative ? configs[0].label : series.name
-            curves += Self.curves(of: configs, name: name, color: Figure.Curve.color(ofSeries: number))
+            curves += Self.curves(of: configs, name: series.name, color: Figure.Curve.color(ofSeries: number))
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
         var x = Figure.Axis("workers N", .logarithmic)
@@ -45,7 +44,7 @@ extension ReportFigures {
         var figure = Figure(
             "sooner", title: "Speed-up in time to the target",
             caption: "In time to target: the time of the best single worker over that of N workers, ± one standard "
-                + "error. In rows/s: the speed over that of one worker of the same algorithm.",
+                + "error. In rows/s: the speed over that of the same single worker.",
             x: x, y: y, .curves(counts.count > 1 ? curves : []))
         figure.table = table
         return figure
@@ -62,7 +61,7 @@ extension ReportFigures {
         var measured = CurveLook(color: color, dash: 0).curve("\(name): in time to target\(remark)", reached)
         measured.hasErrorBars = true
         let speeds = configs.compactMap { config in
-            config.speedUp.map { Figure.Point(Double(config.workers), $0.value) }
+            config.speedOverBaseline.map { Figure.Point(Double(config.workers), $0.value) }
         }
         let bounds = configs.filter { $0.timeToTarget?.own.isLowerBound == true }.compactMap { config in
             config.timeToTarget?.speedUp.map { Figure.Point(Double(config.workers), $0.value) }

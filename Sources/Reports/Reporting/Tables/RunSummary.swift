@@ -25,6 +25,12 @@ public struct RunSummary: Codable, Sendable {
             standardError = standardDeviation.map { $0 / Double(values.count).squareRoot() }
         }
 
+        init(mean: Double, standardError: Double) {
+            self.mean = mean
+            self.standardError = standardError
+            standardDeviation = nil
+        }
+
         /// Decodes the metric. JSON stores a mean that is not finite as null.
         public init(from decoder: any Decoder) throws {
             let object = try decoder.container(keyedBy: CodingKeys.self)

@@ -37,9 +37,7 @@ package struct ProgressLine: ~Copyable {
     private var preview: [Substring] = []
 
     package init(isQuiet: Bool) {
-        let isDumb = unsafe getenv("TERM").map { unsafe String(cString: $0) == "dumb" } ?? true
-        self.init(
-            isShown: !isQuiet && !isDumb && isatty(STDERR_FILENO) == 1, descriptor: STDERR_FILENO, now: Self.now())
+        self.init(isShown: !isQuiet && Terminal.takesEscapes(STDERR_FILENO), descriptor: STDERR_FILENO, now: Self.now())
     }
 
     init(isShown: Bool, descriptor: Int32, now: Double) {
@@ -95,7 +93,9 @@ package struct ProgressLine: ~Copyable {
 
     static func text(_ state: State, elapsed: Double) -> String {
         let fraction = min(max(state.fraction, 0), 1)
-        var parts = [state.label, "\(Int(fraction * 100))%"]
+        let filled = Int(fraction * Double(barWidth))
+        let bar = String(repeating: "█", count: filled) + String(repeating: "░", count: barWidth - filled)
+        var parts = ["\(bar) \(Int(fraction * 100))%", state.label]
         if let loss = state.loss { parts.append("loss \(Quantity.number(loss))") }
         if let rate = state.updatesPerSecond { parts.append("\(Quantity.count(rate)) updates/s") }
         // Show no estimate during the first 1% of the run, where it would fluctuate too much.
@@ -106,6 +106,7 @@ package struct ProgressLine: ~Copyable {
     /// The preview, and the sequence that moves the cursor back up.
     private var previewText: String { preview.map { "\n" + $0 }.joined() + "\u{1B}[\(preview.count)A" }
 
+    private static let barWidth = 10
     private static let wrappingOff = "\u{1B}[?7l"
     private static let wrappingOn = "\u{1B}[?7h"
     private static let eraseLine = "\r\u{1B}[2K"

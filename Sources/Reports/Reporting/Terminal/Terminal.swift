@@ -12,6 +12,12 @@ package enum Terminal {
     /// Lines of the terminal behind `descriptor`; nil if that is no terminal.
     static func height(of descriptor: Int32) -> Int? { size(of: descriptor, \.ws_row) }
 
+    /// Whether `descriptor` is a terminal that understands escape sequences.
+    static func takesEscapes(_ descriptor: Int32) -> Bool {
+        let isDumb = unsafe getenv("TERM").map { unsafe String(cString: $0) == "dumb" } ?? true
+        return !isDumb && isatty(descriptor) == 1
+    }
+
     private static func size(of descriptor: Int32, _ side: (winsize) -> UInt16) -> Int? {
         var size = winsize()
         guard unsafe ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, side(size) > 0 else { return nil }
@@ -20,6 +26,8 @@ package enum Terminal {
 
     /// The width of short output: 80 columns, or fewer on a narrow terminal.
     package static var shortWidth: Int { min(80, width ?? 80) }
+    /// The lines of a terminal of 80 by 24, without the prompt.
+    package static let smallHeight = 23
     /// The default width of drawings.
     static var drawingWidth: Int { min(90, width ?? 90) }
 }
@@ -47,6 +55,9 @@ extension String {
             return text
         }.joined(separator: "\n")
     }
+
+    /// The number of lines, each of which ends with a newline.
+    package var lineCount: Int { utf8.count { $0 == UInt8(ascii: "\n") } }
 
     /// The text with spaces up to `width`. A wider text is not changed.
     func padded(to width: Int, _ alignment: TextTable.Alignment = .left) -> String {

@@ -57,7 +57,7 @@ package final class ExchangePricing {
         if sweep.error(bytes: bytes)?.isSample == true {
             notes.append("the error in 16 bits is that of a sample; others are of the whole input")
         }
-        if sweep.hasFeedback && !codec.hasFixedSize {
+        if sweep.hasFeedback && !codec.hasFixedSize && !codec.isSummable {
             notes.append("error feedback changes the size of later messages of \(codec); its time is for the first")
         }
         return notes

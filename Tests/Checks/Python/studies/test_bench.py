@@ -105,7 +105,8 @@ def test_each_worker_may_have_its_own_gradient():
     result = rs.bench("collectives", gradients, **options)
     row = result.record["rows"][-1]
     assert row["workers"] == 2
-    assert row["resultRelativeSquaredError"] == pytest.approx(0.9)
+    # The workers gather 8 and -6. The exact mean is 0.5, 1.5, 1 and 3.
+    assert row["resultRelativeSquaredError"] == pytest.approx(11.5 / 12.5)
     assert "same gradient" not in str(result)
     equal = rs.bench("collectives", gradients[0], **options)
     assert "same gradient" in str(equal)
@@ -121,7 +122,7 @@ def test_a_gradient_keeps_its_16_bits(kind, codec):
     rows = rs.bench("collectives", gradient, workers=2, **options).record["rows"]
     assert rows[-2]["codec"].startswith(codec)
     assert rows[-2]["arguments"].endswith("--codec-time none")
-    assert rows[-1]["resultRelativeSquaredError"] == pytest.approx(0.36)
+    assert rows[-1]["resultRelativeSquaredError"] == pytest.approx(1 - 64 / 125)
 
 
 def test_gradients_lead_to_a_choice_for_each_bandwidth():
@@ -157,3 +158,45 @@ def test_gradients_lead_to_a_choice_for_each_bandwidth():
 def test_bad_input_is_a_value_error(arguments, options, message):
     with pytest.raises(ValueError, match=message):
         rs.bench(*arguments, **options)
+
+
+@pytest.mark.parametrize(
+    ("subject", "options", "first"),
+    [
+        ("codecs", {"codec": ["sign", "bf16"], "n": 1}, ["codec", "workers", "bytes"]),
+        ("collectives", {"clock": "virtual"}, ["algorithm", "workers", "bytes"]),
+    ],
+)
+def test_a_benchmark_is_a_frame_a_plot_and_a_table(subject, options, first, tmp_path):
+    from matplotlib.figure import Figure
+
+    result = rs.bench(subject, b="4K", e="16K", **options)
+    frame = result.to_pandas()
+    assert list(frame.columns[:3]) == first
+    lines = result.plot(ax=Figure().subplots()).lines
+    assert sum(len(line.get_xdata()) for line in lines) == len(frame)
+    assert result._repr_html_().count("<tr") == len(frame) + 1
+    result.report(tmp_path / "table.md")
+    assert frame[first[0]][0] in (tmp_path / "table.md").read_text()
+
+
+def test_the_listed_settings_are_those_that_a_name_takes():
+    assert rs.codecs()["fp16"] == {"rounding": "nearest"}
+    assert "period" in rs.algorithms()["local-sgd"] and rs.algorithms()["gd"] == {}
+
+
+def test_a_codec_that_adds_up_decodes_with_the_seed_of_its_message():
+    class Signs:
+        adds_up = True
+
+        def signs(self, count, seed):
+            return np.random.default_rng(seed).choice(np.float32([-1, 1]), count)
+
+        def encode(self, values, seed):
+            return (values * self.signs(values.size, seed)).tobytes()
+
+        def decode(self, message, n, seed):
+            return np.frombuffer(message, "f4") * self.signs(n, seed)
+
+    result = rs.bench("codecs", np.arange(64.0), codec=Signs(), **BRIEF)
+    assert result.record["rows"][0]["relativeSquaredError"] == 0

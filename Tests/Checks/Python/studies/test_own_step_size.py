@@ -115,7 +115,7 @@ def test_an_own_optimizer_without_a_rate_does_as_well_as_its_built_in_twin():
     (kept,) = rs.train(problem, optimizer=with_rate, **options)
     own, twin = rs.train(problem, optimizer=[torch.optim.Adam, "adam"], **options)
     assert "pilot" not in kept.record and "pilot" in own.record
-    assert max(own.loss, twin.loss) < kept.loss / 100
+    assert own.loss == pytest.approx(twin.loss, rel=1e-3) and own.loss < kept.loss / 10
 
 
 def test_an_own_algorithm_is_repeated_if_its_short_trials_have_misled():

@@ -110,7 +110,7 @@ def test_pytorch_loads_a_built_in_network_and_finds_its_gradient(tmp_path):
         algorithm="hogwild",
         model_out=model,
         gradient_out=gradient,
-        **{**IN_ORDER, "step_size": 0.05},
+        **{**IN_ORDER, "step_size": 0.05, "workers": 1, "batch_size": 50},
     )
     saved = tensors_of(model)
     table = nn.EmbeddingBag.from_pretrained(

@@ -74,7 +74,9 @@ struct PaperLayout: SheetLayout {
     /// Throws if the panels of a figure without a given height are taller than the 9 inches of text on a page.
     func fittingPage(_ size: FigureSize) throws(InputError) -> PaperLayout {
         guard size.height == nil, figure.panels.count > 1, height > 9 * Sheet.pixelsPerInch else { return self }
-        let other = figure.name == "staleness-histogram" ? ", or \(Setting("figure")) staleness-scaled" : ""
+        let other =
+            ["staleness-histogram", "staleness-laws"].contains(figure.name)
+            ? ", or \(Setting("figure")) staleness-scaled" : ""
         throw InputError(
             at: size.place, found: "\(figure.panels.count) panels, which are taller than a page",
             expected: "fewer runs, as with \(Setting("select")) workers=8,32\(other)")

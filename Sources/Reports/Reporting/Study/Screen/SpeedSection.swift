@@ -12,8 +12,7 @@ struct SpeedSection {
     var text: String {
         let table = StudyTable(configs, StudyColumn.ofSpeed(configs) + [.stoppedAfter]).text
         if table.isEmpty { return "" }
-        let coreLatency = Paragraphs.wrapped(StudyDistance(configs).sentences)
-        return Paragraphs.joined(["How fast the workers train\n", table + coreLatency + speedUpsToLoss.wrapped()])
+        return "How fast the workers train:\n" + table + speedUpsToLoss.wrapped()
     }
 
     /// A line for each algorithm that has enough seeds.

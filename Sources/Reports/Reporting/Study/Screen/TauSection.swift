@@ -13,13 +13,12 @@ struct TauSection {
     let configs: [StudiedConfig]
 
     var text: String {
-        let heading = Paragraphs.wrapped([TauTable.title, setup])
-        return Paragraphs.joined([heading, TauTable(configs).text() + remarks.wrapped()])
+        Paragraphs.wrapped(["Staleness tau on \(setup):"]) + TauTable(configs).short + remarks.wrapped()
     }
 
-    /// The data, and the settings that the study may have chosen.
+    /// The data, the model, and the settings that the study may have chosen.
     private var setup: String {
-        var parts = [data]
+        var parts = [data, records.map(\.settings.objective).distinct.listed("and")]
         if let batchSizes { parts.append(batchSizes) }
         if records.allSatisfy(\.isSimulated) { parts.append("times and tau are simulated, on the virtual clock") }
         return parts.joined(separator: "; ")

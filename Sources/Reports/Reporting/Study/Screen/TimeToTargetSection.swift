@@ -2,23 +2,21 @@
 
 import Measurement
 
-/// The target, the table that compares all configurations with the best single worker, and the conclusions.
+/// The target, and the table that compares all configurations with the best single worker.
 struct TimeToTargetSection {
     private let verdict: RaceVerdict
     private var configs: [StudiedConfig] { verdict.configs }
 
     init(_ verdict: RaceVerdict) { self.verdict = verdict }
 
-    var text: String {
-        let heading = Paragraphs.wrapped(["What the workers gain, against the best single worker", verdict.onTarget])
-        let table = StudyTable(configs, StudyColumn.ofGains, remarks: remarks, keepsEmptyRows: true)
-        let coreLatency = Paragraphs.wrapped(StudyDistance(configs).sentences)
-        return Paragraphs.joined([heading, table.text + coreLatency, Paragraphs.wrapped(verdict.conclusions)])
-    }
-
-    private var remarks: [String?] {
+    /// The hints are the tolerated tau, and what to try next.
+    func text(withHints: Bool) -> String {
         let hasGivenStep = configs.contains { $0.timeToTarget != nil && $0.race?.isTuned == false }
-        let onStep = hasGivenStep ? "These runs start with the given step size, which falls linearly to 0." : nil
-        return [onStep] + StudyColumn.remarks(onGainsOf: configs)
+        let remarks = [
+            hasGivenStep ? "These runs start with the given step size, which falls linearly to 0." : nil,
+            configs.contains(where: \.hasReplayedRaces) ? StudiedConfig.meaningOfReplayed : nil,
+        ]
+        let table = StudyTable(configs, StudyColumn.ofGains, remarks: remarks, keepsEmptyRows: true)
+        return Paragraphs.wrapped([verdict.heading]) + table.text + Paragraphs.wrapped(withHints ? verdict.hints : [])
     }
 }
