@@ -201,7 +201,9 @@ import Testing
         let curves = try figures(runs).all.filter { $0.name != "staleness-scaled" }.flatMap(\.curves).filter {
             !$0.isDashed
         }
-        let own = curves.filter { $0.label.hasPrefix("hogwild") }
+        let own = curves.filter {
+            $0.label.hasPrefix("hogwild") || ($0.label == "tau" && $0.panel?.hasPrefix("hogwild") == true)
+        }
         #expect(own.count > 8 && own.allSatisfy { $0.color == 1 })
         #expect(curves.count { $0.color == 1 } == own.count)
     }

@@ -94,7 +94,9 @@ class OwnCodec(Part):
                 f"codec: found {len(message)} bytes from {self.name}.encode for"
                 f" {call.count} floats, expected at most {call.length}"
             )
-        if self._adds_up and (len(message) % 4 or memoryview(result).format not in "Bf"):
+        if self._adds_up and (
+            len(message) % 4 or memoryview(result).format not in "Bf"
+        ):
             raise ValueError(
                 f"codec: {self.name}.encode must return float32, because it has adds_up"
             )

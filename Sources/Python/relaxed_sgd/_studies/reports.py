@@ -43,5 +43,5 @@ def as_html(text: str, frame: Callable[[], pandas.DataFrame]) -> str:
     printed = f"<pre>{html.escape(text)}</pre>"
     if importlib.util.find_spec("pandas") is None:
         return printed
-    table = frame().to_html(index=False, na_rep="-", float_format="{:.4g}".format)
+    table: str = frame().to_html(index=False, na_rep="-", float_format="{:.4g}".format)
     return table + printed
