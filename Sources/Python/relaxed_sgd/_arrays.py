@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 Floats = NDArray[np.float32]
 Indices = NDArray[np.int64]
 
-_FLOAT32 = np.dtype(np.float32)
+FLOAT32 = np.dtype(np.float32)
 
 
 def as_numpy(value: Any, keyword: str) -> NDArray[Any]:
@@ -54,11 +54,7 @@ def as_numbers(value: Any, keyword: str) -> NDArray[Any]:
 def as_floats(value: Any, keyword: str) -> Floats:
     """The value as a contiguous array of float32. Numbers that are too large become inf."""
     array = as_numbers(value, keyword)
-    if (
-        array.dtype == _FLOAT32
-        and (flags := array.flags).c_contiguous
-        and flags.aligned
-    ):
+    if array.dtype == FLOAT32 and (flags := array.flags).c_contiguous and flags.aligned:
         return array
     with np.errstate(over="ignore"):
         return array.astype(np.float32, order="C")

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple, overload
 import numpy as np
 
 from . import _library as c
-from ._arrays import Floats, as_count, as_floats, as_numpy
+from ._arrays import FLOAT32, Floats, as_count, as_floats, as_numpy
 
 # An array of this type passes a buffer's address several times as fast as numpy does.
 _START = ctypes.c_char * 0
@@ -70,7 +70,11 @@ class _Coder:
         source = data if type(data) is bytes else _bytes_of(data, "data")
         extents, dimensions = _EXTENTS(), ctypes.c_int()
         message = (_address(source), len(source))
-        _check(c.library().relaxed_encoded_shape(*message, extents, dimensions))
+        _check(
+            c.library().relaxed_encoded_shape(
+                *message, extents, ctypes.byref(dimensions)
+            )
+        )
         shape = tuple(extents[: dimensions.value])
         values = np.empty(shape, np.float32) if out is None else _writable(out, shape)
         decode = c.library().relaxed_decode
@@ -100,7 +104,7 @@ class _Coder:
             step_size,
             _address(target),
             len(target),
-            length,
+            ctypes.byref(length),
         )
         _check(result)
         written = target[: length.value]
@@ -281,14 +285,18 @@ def _bytes_of(buffer: Any, keyword: str) -> memoryview:
 def _writable(out: Any, shape: tuple[int, ...]) -> Floats:
     # Check the type of `out` itself. If it were converted, the result would be written
     # to a copy and lost.
-    if isinstance(out, np.ndarray):
-        is_float32 = out.dtype == np.float32
-    else:
+    array: Floats | None = out
+    if type(out) is not np.ndarray:
         is_float32 = str(getattr(out, "dtype", "")) in ("float32", "torch.float32")
-    if is_float32 and not getattr(out, "is_sparse", False):
-        array = as_numpy(out, "out")
-        if array.shape == shape and array.flags.c_contiguous and array.flags.behaved:
-            return array
+        is_usable = is_float32 and not getattr(out, "is_sparse", False)
+        array = as_numpy(out, "out") if is_usable else None
+    if (
+        array is not None
+        and array.dtype == FLOAT32
+        and array.shape == shape
+        and array.flags.carray
+    ):
+        return array
     raise ValueError(
         f"out: expected a writable, contiguous array of float32 with the shape {shape}"
     )

@@ -18,15 +18,16 @@ struct StepPricing {
     let codecSecondsPerMegabyte: Double
     /// A worker from the run that is being priced; nil without a run.
     var worker: RankWorker?
-    /// The operations that a simulation of steady steps should not exceed, unless it would have too few steps.
-    var mostOperations = Int.max
 
-    /// The slowdown factor of each worker at step 0. It applies to all steps unless factors are random.
-    private var factors: [Double] { (0..<workers).map { straggler.factor(rank: $0, step: 0) } }
-    /// Whether all workers are equally fast in all steps.
-    private var areEquallyFast: Bool { !straggler.isDrawn && factors.allSatisfy { $0 == factors[0] } }
+    private var cluster: Cluster {
+        Cluster(
+            workers: workers, cost: cost, computeSeconds: busySeconds, straggler: straggler, period: shape.period,
+            isInStep: shape.isInStep, computeShares: shape.computeShares, mostOperations: .max)
+    }
+
+    private var factors: [Double] { cluster.factors }
     /// Whether asynchronous workers update in round-robin order. The formulas for their time assume that.
-    private var isRoundRobin: Bool { areEquallyFast && cost.links == nil }
+    private var isRoundRobin: Bool { cluster.areEquallyFast && cost.links == nil }
 
     /// The seconds that a worker is busy in one step, unless it is a straggler.
     private var busySeconds: Double { computeSeconds + shape.stageSeconds }
@@ -43,24 +44,6 @@ struct StepPricing {
             worker, ExchangeShape.CodingPrice(secondsPerMegabyte: codecSecondsPerMegabyte, factors: factors)) ?? nil
     }
 
-    /// Iterations that each consist of the computation between two exchanges, and one exchange.
-    private func iterations(_ exchange: [any RankPrograms]) -> IterationPrograms {
-        IterationPrograms(exchange, workers: workers, shares: shape.computeShares, computeSeconds: computation)
-    }
-
-    /// The seconds that a rank computes between two exchanges, which are `shape.period` steps apart.
-    private var computation: @Sendable (_ rank: Int, _ iteration: Int) -> Double {
-        let period = shape.period
-        let straggler = straggler
-        let seconds = busySeconds
-        return { rank, iteration in
-            guard straggler.isDrawn else { return straggler.factor(rank: rank, step: 0) * seconds * Double(period) }
-            return (0..<period).reduce(0) {
-                $0 + straggler.factor(rank: rank, step: UInt64(iteration * period + $1)) * seconds
-            }
-        }
-    }
-
     // MARK: Runs of a given length
 
     /// The mean seconds per step in a run of `steps` steps, which must be at least 1. A step consists of the workers'
@@ -74,7 +57,8 @@ struct StepPricing {
         let (exchanges, stepsAfterLastExchange) = steps.quotientAndRemainder(dividingBy: shape.period)
         let trailingSeconds = Double(stepsAfterLastExchange) * (factors.max() ?? 1) * busySeconds
         if exchanges == 0 { return trailingSeconds / Double(steps) }
-        return (iterations(programs).seconds(iterations: exchanges, over: cost) + trailingSeconds) / Double(steps)
+        return (cluster.iterations(programs).seconds(iterations: exchanges, over: cost) + trailingSeconds)
+            / Double(steps)
     }
 
     /// For asynchronous workers that are all equally fast.
@@ -121,38 +105,8 @@ struct StepPricing {
     /// All chunks are assumed to have the same length; they differ by one float at most.
     func forecast() -> ExchangePrice? {
         if shape.isAsynchronous && rankCount > 1 { return isRoundRobin ? forecastOfUpdate() : nil }
-        if let programs = programs(factors) { return price(of: programs) }
+        if let programs = programs(factors) { return cluster.price(of: programs) }
         return rankCount == 1 ? ExchangePrice(seconds: serialStepSeconds, megabytes: 0) : nil
-    }
-
-    /// The price of a step with these messages: by a formula if that is exact, and otherwise by a simulation.
-    func price(of programs: [any RankPrograms]) -> ExchangePrice {
-        let period = Double(shape.period)
-        if areEquallyFast, programs.count == 1, let exchange = programs[0].formula(over: cost), exchange.isExact {
-            return ExchangePrice(
-                seconds: factors[0] * busySeconds + exchange.seconds / period, megabytes: exchange.megabytes / period)
-        }
-        let all = iterations(programs)
-        let computation = computation
-        func slowest(_ iteration: Int) -> Double { (0..<workers).reduce(0) { max($0, computation($1, iteration)) } }
-        let count = min(averagedIterations, max(Self.fewestIterations, mostOperations / all.operationCount))
-        // Neighbours that exchange models in step with each other do not wait for the slowest rank overall.
-        let waitsForAll = !shape.isInStep && (programs[0] is PatternPrograms || programs[0] is CompressedPrograms)
-        let (seconds, megabytes) =
-            straggler.isDrawn && waitsForAll
-            ? all.steady(over: cost, iterations: count, slowest: slowest)
-            : all.steady(over: cost, iterations: count, areAlike: areEquallyFast)
-        return ExchangePrice(seconds: seconds / period, megabytes: megabytes / period)
-    }
-
-    private static let fewestIterations = 8
-
-    /// The number of iterations over which a forecast averages. Even equally fast workers need many: if two messages
-    /// reach a port at the same time, rounding decides which one is first, and the other is a whole message later.
-    private var averagedIterations: Int {
-        if straggler.isDrawn { return 1_000 }
-        if mostOperations < .max { return max(32, 256 / workers) }
-        return areEquallyFast ? max(48, 4_096 / workers) : 512
     }
 
     /// Seconds and megabytes per update, for asynchronous workers that are all alike.

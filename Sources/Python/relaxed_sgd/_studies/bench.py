@@ -31,8 +31,13 @@ if TYPE_CHECKING:
 
 _SUBJECTS = ("codecs", "collectives", "mailboxes")
 _PRINTED = (
-    *("tensor", "algorithm", "mailbox", "codec", "workers", "bytes", "bitsPerSecond"),
-    *("latencySeconds", "doneSeconds.p50Seconds", "seconds.p50Seconds"),
+    *("tensor", "algorithm", "mailbox", "givenCodec", "codec", "workers", "bytes"),
+    *(
+        "bitsPerSecond",
+        "latencySeconds",
+        "doneSeconds.p50Seconds",
+        "seconds.p50Seconds",
+    ),
     *("predictedSeconds", "busBytesPerSecond", "bytesPerSecond", "ratio"),
     *("encodeBytesPerSecond", "decodeBytesPerSecond", "relativeSquaredError"),
     *("resultRelativeSquaredError", "breakEvenBytesPerSecond"),
@@ -121,7 +126,7 @@ def bench(subject: str, arrays: Any = None, /, **options: Any) -> Benchmark:
         words = [word for item in options.items() for word in _words(*item)]
         words = ["bench", subject, *words]
         try:
-            text = _run_here(words, parts) if parts.all else _run_apart(words)
+            text = _run_here(words, parts) if parts.all else run_apart(words)
         except (ValueError, RuntimeError) as error:
             if folder in str(error):
                 raise type(error)(str(error).replace(folder + "/", "")) from None
@@ -134,7 +139,8 @@ def bench(subject: str, arrays: Any = None, /, **options: Any) -> Benchmark:
         return Benchmark(record, text.replace(folder + "/", ""))
 
 
-def _run_apart(words: list[str]) -> str:
+def run_apart(words: list[str]) -> str:
+    """Runs the command in a new process, and returns what it has printed."""
     command = [sys.executable, "-m", "relaxed_sgd", *words]
     ended = subprocess.run(
         command, check=False, capture_output=True, text=True, errors="replace"

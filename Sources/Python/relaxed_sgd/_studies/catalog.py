@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import json
-import tempfile
-from pathlib import Path
 
-from .._job import Job
+from .bench import run_apart
 
 
 def algorithms() -> dict[str, dict[str, str]]:
@@ -26,12 +24,7 @@ def codecs() -> dict[str, dict[str, str]]:
 
 
 def _settings(verb: str) -> dict[str, dict[str, str]]:
-    with tempfile.TemporaryDirectory(prefix="relaxed-") as folder, Job() as job:
-        path = Path(folder, "list.json")
-        job.start([verb, "--quiet", f"--json={path}"])
-        while not job.has_ended():
-            pass
-        rows = json.loads(path.read_text(encoding="utf-8"))["rows"]
+    rows = json.loads(run_apart([verb, "--json=-"]))["rows"]
     return {
         row["name"]: {own["name"]: own.get("standard", "") for own in row["settings"]}
         for row in rows

@@ -163,7 +163,11 @@ def test_bad_input_is_a_value_error(arguments, options, message):
 @pytest.mark.parametrize(
     ("subject", "options", "first"),
     [
-        ("codecs", {"codec": ["sign", "bf16"], "n": 1}, ["codec", "workers", "bytes"]),
+        (
+            "codecs",
+            {"codec": ["sign", "bf16"], "n": 1},
+            ["givenCodec", "codec", "workers"],
+        ),
         ("collectives", {"clock": "virtual"}, ["algorithm", "workers", "bytes"]),
     ],
 )
