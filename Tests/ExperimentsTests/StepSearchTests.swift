@@ -6,10 +6,12 @@ import Testing
 /// The search on scripted losses. `x` is the logarithm to base 2 of a step size, and the search starts at 0.
 struct StepSearchTests {
     private func finished(
-        variants: ClosedRange<Int> = 0...0, negligibleShare: Double = 0, _ loss: (_ x: Double, _ variant: Int) -> Double
+        variants: ClosedRange<Int> = 0...0, drop: Int = 0, negligibleShare: Double = 0,
+        _ loss: (_ x: Double, _ variant: Int) -> Double
     ) -> StepSearch {
         var search = StepSearch(start: 1, variants: variants, tolerance: 0.002, avoidsBorder: true, firstLoss: 1)
         search.negligibleShare = negligibleShare
+        search.dropOfVariant = drop
         while case let wanted = search.next, !wanted.isEmpty, search.scores.count < 100 {
             for candidate in wanted {
                 search.scores[candidate] = StepSearch.Score(loss: loss(Double(candidate.power) / 2, candidate.variant))
@@ -64,6 +66,14 @@ struct StepSearchTests {
     @Test(arguments: [-2, 0, 1, 3]) func `it walks to the best variant`(best: Int) {
         let search = finished(variants: -3...3) { Self.valley($0, best: 2) + 0.05 * Double(abs($1 - best)) }
         #expect(search.choice == StepSearch.Candidate(variant: best, power: 4))
+    }
+
+    @Test func `a variant whose large steps switch the model off begins lower`() {
+        let search = finished(variants: 0...1, drop: 6) { x, variant in
+            if variant == 0 { return Self.valley(x, best: 4) + 0.1 }
+            return x > 3 ? 0.99 : Self.valley(x, best: 1)
+        }
+        #expect(search.choice == StepSearch.Candidate(variant: 1, power: 2))
     }
 
     @Test func `a longer run gets a smaller step size, unless the trials show that it learns too little`() {

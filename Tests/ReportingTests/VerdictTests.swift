@@ -33,12 +33,18 @@ import Testing
         return try #require(RunVerdict(all))
     }
 
-    @Test(arguments: [(0.59, "a"), (0.3, nil)])
-    func `a lead must exceed what the loser gains from a neighbouring step size`(neighbour: Double, winner: String?)
+    /// The pilot has chosen the second step size. If the loss still falls, its fall so far counts, too.
+    @Test(arguments: [(0.65, 0.59, "a"), (0.65, 0.3, nil), (0.8, 0.59, nil), (0.8, 0.61, "a")])
+    func `a lead must exceed what the loser gains from a neighbouring step size`(
+        smaller: Double, larger: Double, winner: String?
+    )
         throws
     {
         var pilot = PilotResult()
-        pilot.trials = zip([1, 2, 4], [0.6, neighbour, 0.1]).map { PilotResult.Trial(stepSize: $0, heldOutLoss: $1) }
+        pilot.stepSize = 2
+        pilot.trials = zip([1, 2, 4, 8], [smaller, 0.6, larger, 0.1]).map {
+            PilotResult.Trial(stepSize: $0, heldOutLoss: $1)
+        }
         let all = [("a", 0.4), ("b", 0.5)].map { label, loss in
             let runs = (0..<3).map { seed in
                 var run = known

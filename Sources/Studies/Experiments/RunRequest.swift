@@ -32,10 +32,10 @@ public struct RunRequest {
         get { givenTuningByHeldOutRows ?? (problem is any SampledProblem && !options.hasTarget) }
         set { givenTuningByHeldOutRows = newValue }
     }
-    /// Whether trials (a pilot) choose the step size, as in `relaxed train` without `--step-size`. Default: true for the
-    /// library's problems, if `options` have the step size that `TrainingOptions(_:for:workers:)` gave them.
+    /// Whether trials (a pilot) choose the step size, as in `relaxed train` without `--step-size`. Default: true if
+    /// `options` have the step size that `TrainingOptions(_:for:workers:)` gave them.
     public var pilotsStepSize: Bool {
-        get { givenPilot ?? (problem is any SampledProblem && options.derived.usualStepSize == options.stepSize) }
+        get { givenPilot ?? (options.derived.usualStepSize == options.stepSize) }
         set { givenPilot = newValue }
     }
     /// The name of the series in tables. Default: the algorithm with its settings.

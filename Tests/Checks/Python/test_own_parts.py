@@ -283,6 +283,26 @@ def test_an_exception_in_any_part_reaches_the_caller(run, part):
     assert run(LOGISTIC.problem())[0].status == "completed"
 
 
+class Sparse:
+    """Keeps one element in fifty, so its error is 49."""
+
+    unbiased = True
+
+    def encode(self, values, seed):
+        kept = np.random.default_rng(seed).random(values.size) < 0.02
+        return (50 * values * kept).astype(np.float32).tobytes()
+
+    def decode(self, message):
+        return np.frombuffer(message, np.float32)
+
+
+def test_an_own_codec_with_a_large_error_is_compressed_once():
+    x = np.random.default_rng(1).normal(size=(512, 99)).astype(np.float32)
+    options = {"workers": 4, "epochs": 1, "step_size": 0.01}
+    (run,) = rs.train((x, x[:, 0] > 0), algorithm="csgd", codec=Sparse(), **options)
+    assert run.record["exchange"]["collective"] == "all-gather"
+
+
 class Projection:
     """Sends a random half of the elements. All workers draw the same half."""
 

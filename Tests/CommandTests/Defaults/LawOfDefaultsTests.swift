@@ -1,3 +1,4 @@
+import Experiments
 import Foundation
 import Testing
 import Training
@@ -24,6 +25,14 @@ struct LawOfDefaultsTests {
         try workspace.runs("train \(line)").map { run in
             try #require(run["constantLoss"]) - #require(run.lastPoint["loss"] as? Double)
         }
+    }
+
+    @Test func `default options get a pilot on an own problem, too`() throws {
+        let problem = FixedGradients(.tiny)
+        var options = TrainingOptions(try Algorithm(parsing: "gradient-aggregation"), for: problem, workers: 1)
+        #expect(RunRequest(problem: problem, workers: 1, options: options).pilotsStepSize)
+        options.stepSize = StepSize(0.1)
+        #expect(!RunRequest(problem: problem, workers: 1, options: options).pilotsStepSize)
     }
 
     @Test(arguments: Algorithm.builtIn.map { $0.facts.name })

@@ -124,11 +124,12 @@ extension CodecConfiguration {
 
     /// Like `distortion`, but nil if the codec needs no shrinking. If a bound shows that, nothing is measured.
     ///
-    /// It is also nil for a `DelegatingCodec`, which may keep state that a measurement would change.
+    /// A `DelegatingCodec` is measured only if it is unbiased, as those with large errors are, and if it has neither
+    /// state that a measurement would change, nor shapes.
     package func distortionIfLarge(count: Int) throws(InputError) -> Distortion? {
         if let known = distortions.byCount.withLock({ $0[count] }) { return known.shrink < 1 ? known : nil }
         let codec = try makeCodec(count: count)
-        if codec is any DelegatingCodec { return nil }
+        if codec is any DelegatingCodec, !codec.isUnbiased || codec.hasMemory || isLayered { return nil }
         let harmlessError = codec.isUnbiased ? Distortion.largestUnshrunkError : 1
         if let bound = codec.relativeErrorBound, bound <= harmlessError { return nil }
         let measured = try distortion(count: count)

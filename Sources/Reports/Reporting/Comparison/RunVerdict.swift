@@ -213,15 +213,20 @@ package struct RunVerdict: Encodable, Sendable {
 }
 
 extension PilotResult {
-    /// By how much the next smaller or larger step size has lowered `value`, and the value of the chosen trial. Nil if
+    /// By how much the next smaller or larger step size might lower `value`, and the value of the chosen trial. Nil if
     /// that trial has none.
+    ///
+    /// Trials have other rows than the run. So if a neighbour was better, the run may gain as much as the trials have
+    /// gained on their way from the other neighbour.
     fileprivate func gainOfNeighbour(in value: (Trial) -> Double?) -> (amount: Double, from: Double)? {
         let ladder = trials.filter { $0.momentum == momentum && $0.denseShare == denseShare }
             .sorted { $0.stepSize < $1.stepSize }
         let chosenSize = stepSize ?? trials.first?.stepSize
         guard let index = ladder.firstIndex(where: { $0.stepSize == chosenSize }), let own = value(ladder[index])
         else { return nil }
-        let least = ladder.prefix(index + 2).suffix(from: max(0, index - 1)).compactMap(value).min() ?? own
-        return (own - least, own)
+        let near = ladder.prefix(index + 2).suffix(from: max(0, index - 1)).compactMap(value)
+        guard let least = near.min(), least < own, let most = near.max() else { return (0, own) }
+        let isStillFalling = index + 1 < ladder.count && value(ladder[index + 1]) == least
+        return ((isStillFalling ? most : own) - least, own)
     }
 }

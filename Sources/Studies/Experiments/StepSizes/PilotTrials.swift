@@ -36,7 +36,11 @@ struct PilotTrials {
         reduction = shareOfRun > 0.5 ? 0 : min(StepSearch.stride, Int(-log2(shareOfRun).rounded()))
         search = StepSearch(start: trial.needs.stepSize, tolerance: Self.leastTolerance, avoidsBorder: reduction < 2)
         search.negligibleShare = Self.negligibleShares.usual
-        if trial.pilotsMomentum { search.variants = 0...1 }
+        if trial.pilotsMomentum {
+            search.variants = 0...1
+            // Momentum makes steps up to ten times as long, so it begins with an eighth of the step size.
+            search.dropOfVariant = 6
+        }
         let withShares = (-5...5).filter { denseShare(of: $0).map(Self.denseShares.contains) ?? false }
         if let first = withShares.first, let last = withShares.last { search.variants = min(0, first)...max(0, last) }
         if isHeldOut, let sample = trial.problem as? any SampledProblem {

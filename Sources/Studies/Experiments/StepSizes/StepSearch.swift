@@ -46,6 +46,8 @@ struct StepSearch {
     let start: Double
     /// The search begins with variant 0, and tries the positive variants before the negative ones.
     var variants = 0...0
+    /// The scan of a variant begins this many powers below the best step size so far.
+    var dropOfVariant = 0
     /// Losses count as equal if they differ by at most this share.
     var tolerance = 0.0
     /// Whether a step size is ruled out if sqrt(2) times as much fails.
@@ -124,7 +126,7 @@ struct StepSearch {
         for direction in [1, -1] where leader.variant == 0 {
             while variants.contains(leader.variant + direction) {
                 let variant = leader.variant + direction
-                var wanted = scan(variant, from: leader.power)
+                var wanted = scan(variant, from: leader.power - dropOfVariant)
                 if wanted.isEmpty && isFine { wanted = refinements(of: variant, isFine: false) }
                 guard let rival = best(of: ladder(variant)) else { return (leader.variant, wanted) }
                 let wins = isClearlyBetter(rival, than: leader)

@@ -6,7 +6,7 @@ import Platform
 /// A configuration: one algorithm with N workers, with its plan, its progress and its results so far.
 ///
 /// Its **long runs** measure the final loss, and tau unless it has `TauRuns`. Its **trials** are further runs of various lengths and step sizes,
-/// with which searches find the best step size and the rows needed. README.md in this folder defines all terms.
+/// with which searches find the best step size and the rows needed. README.md in this folder defines the main terms.
 final class Config: Hashable {
     /// The position in the study's plan.
     let number: Int

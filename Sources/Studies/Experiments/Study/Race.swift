@@ -8,7 +8,7 @@ import Reporting
 /// share a target.
 ///
 /// A **rung** is the trials of one length, at their best step size and its neighbours. A **wave** is a group of
-/// configurations that the study finishes together. README.md in this folder has the method and the other terms.
+/// configurations that the study finishes together. README.md in this folder has the method.
 final class Race {
     /// With this many times the counted work per row of another, a configuration is timed late, and sets no target.
     private static let farMoreWork = 8.0
