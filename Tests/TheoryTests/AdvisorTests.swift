@@ -1,4 +1,5 @@
 import Collectives
+import Compression
 import Messaging
 import Platform
 import SwitchModel
@@ -15,7 +16,11 @@ import Training
 
     @Test(arguments: [4, 7, 16]) func `at a break-even point both ways to train cost the same`(workers: Int) throws {
         var advice = NetworkAdvice(parameters: 1_000_000, computeSeconds: 1e-3, codecSecondsPerMegabyte: 1e-4)
-        let all = try Candidate.all(workers: workers)
+        let coded = try ["fp16", "quantize:bits=8", "quantize:bits=4", "sign", "top-k:fraction=0.01"].map { name in
+            let codec = try CodecConfiguration(parsing: name)
+            return try Candidate(CompressedExchange(codec, by: .coded(.multiServer), hasFeedback: true), codec: codec)
+        }
+        let all = try Candidate.all(workers: workers) + coded
         func gain(_ candidate: Candidate, _ cost: NetworkCost) throws -> Double {
             let exact = try Cluster(workers: workers, over: cost, computeSeconds: 1e-3).fastest(
                 among: Exchange.all(workers: workers, over: cost), for: Workload(count: 1_000_000))

@@ -12,12 +12,12 @@ struct GroupedAdviceTests {
             NetworkAdvice(parameters: 25_000_000, computeSeconds: 1.5, codecSecondsPerMegabyte: 0), seed: 1)
         advisor.algorithms = try Algorithm.list(parsing: "gradient-aggregation,local-sgd")
         func advised(over cost: NetworkCost) throws -> (exchange: String, seconds: Double) {
-            let rows = try advisor.rows(workers: 8, over: cost).rows
+            let rows = try advisor.rows(workers: 8, over: cost, compressing: []).rows
             let choice = rows[NetworkAdvice.choice(rows.map(\.price.secondsPerGradient))]
             return (choice.candidate.exchange, choice.price.seconds)
         }
         let uniform = try advised(over: NetworkCost(links).between(0, 1))
-        #expect(uniform.exchange == "ring-allreduce")
+        #expect(uniform.exchange == "halving-doubling")
         let grouped = try advised(over: NetworkCost(links))
         #expect(grouped.exchange == "hierarchical")
         // Six messages of 25 MB within a group, and two of 12.5 MB between the groups.

@@ -24,9 +24,7 @@ package struct IterationPrograms: RankPrograms {
         self.shares = shares
         stepCounts = (0..<exchanges[0].rankCount).map { rank in
             exchanges.enumerated().map { index, exchange in
-                var step = 0
-                while exchange.operation(of: rank, at: step) != nil { step += 1 }
-                return step + (index < shares.count ? 1 : 0)
+                exchange.operationCount(of: rank) + (index < shares.count ? 1 : 0)
             }
         }
     }
@@ -38,7 +36,7 @@ package struct IterationPrograms: RankPrograms {
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
         let counts = stepCounts[rank]
         var (iteration, offset) = step.quotientAndRemainder(dividingBy: counts.reduce(0, +))
-        if iteration == iterations { return nil }
+        if iteration >= iterations { return nil }
         // Finds the exchange to which the step belongs, and the step's offset in that exchange.
         var index = 0
         while offset >= counts[index] {
@@ -63,5 +61,19 @@ package struct IterationPrograms: RankPrograms {
             if stepInIteration == nextExchangeStart { return true }
         }
         return false
+    }
+}
+
+extension RankPrograms {
+    /// The number of a rank's operations. A rank can have thousands, so this finds their end by bisection.
+    package func operationCount(of rank: Int) -> Int {
+        var high = 0
+        while operation(of: rank, at: high) != nil { high = 2 * high + 1 }
+        var low = high / 2
+        while low < high {
+            let middle = (low + high) / 2
+            if operation(of: rank, at: middle) == nil { high = middle } else { low = middle + 1 }
+        }
+        return high
     }
 }

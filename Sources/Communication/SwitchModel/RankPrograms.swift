@@ -28,7 +28,7 @@ package enum RankOperation: Sendable, Equatable {
 package protocol RankPrograms: Sendable {
     var rankCount: Int { get }
 
-    /// The operation of `rank` at its `step`, counted from 0; nil after the last. Called once per step, in order.
+    /// The operation of `rank` at its `step`, counted from 0; nil for every step after the last.
     func operation(of rank: Int, at step: Int) -> RankOperation?
 
     /// Whether the `compute` at this step has been running in the background since the rank's previous computation

@@ -1,7 +1,6 @@
 // Lists and prices the ways to train on a network. The main thread uses this code.
 
-internal import Collectives
-package import Compression
+internal import Compression
 internal import Measurement
 internal import Messaging
 package import Platform
@@ -16,8 +15,6 @@ package struct Advisor {
     private let seed: UInt64
     /// Restricts the candidates to those that run one of these algorithms; nil for all.
     package var algorithms: [Algorithm]?
-    /// The codecs of the compressing candidates; nil for the usual ones.
-    package var codecs: [CodecConfiguration]?
     /// Whether rows get their break-even points, which take many prices.
     package var findsBreakEven = true
     /// The parameters of the model that is trained, if there is one. It may be smaller than the model that is priced.
@@ -52,9 +49,8 @@ package struct Advisor {
         }
     }
 
-    /// Prices the candidates, the mildest relaxation first. If `compressing` has been chosen for real gradients, each
-    /// family keeps only its best exchange.
-    package mutating func rows(workers: Int, over cost: NetworkCost, compressing: [Candidate]? = nil)
+    /// Prices the candidates, the mildest relaxation first. `compressing` has those that compress each step's gradients.
+    package mutating func rows(workers: Int, over cost: NetworkCost, compressing: [Candidate])
         throws(InputError) -> (rows: [Row], exact: Row)
     {
         let cost = cost.placingServers(after: workers)
@@ -65,10 +61,10 @@ package struct Advisor {
                 expected: "factors such as constant:0:3; `relaxed train` accepts traces")
         }
         let sum = try advice.fastestSum(workers: workers, over: cost)
-        let exact = try Candidate.all(workers: workers, sum: sum).first { $0.collective == sum }!
+        let exact = try Candidate.all(workers: workers, sum: sum)[0]
         let exactPrice = try advice.price(exact, workers: workers, over: cost, straggler: straggler)
         let secondsOfMean = try advice.price(exact, workers: workers, over: cost).seconds - advice.computeSeconds
-        let all = try candidates(workers: workers, over: cost, sum: sum, compressing: compressing)
+        let all = try candidates(workers: workers, sum: sum, compressing: compressing)
         var rows: [Row] = []
         for candidate in [exact] + all {
             let price = try advice.price(candidate, workers: workers, over: cost, straggler: straggler)
@@ -93,21 +89,16 @@ package struct Advisor {
                         ? MeanExchange(seconds: ofPeriod ?? secondsOfMean, period: candidate.period) : nil))
         }
         let listed = Array(rows.dropFirst())
-        return (compressing == nil ? listed : Self.bestOfFamilies(listed), rows[0])
+        return (trainedParameters == nil ? listed : Self.bestOfPeriods(listed), rows[0])
     }
 
-    /// One of the synchronous rows, one for each long period, and all others.
-    private static func bestOfFamilies(_ rows: [Row]) -> [Row] {
-        rows.grouped { row in
-            row.candidate.relaxation == .none
-                ? "" : row.candidate.longPeriod.map(String.init) ?? row.candidate.arguments
-        }
-        .map { $0[Candidate.choice(among: $0.map(\.candidate), seconds: $0.map(\.price.secondsPerGradient))] }
+    /// One row for each long period, and all others. Each row costs a search on the data.
+    private static func bestOfPeriods(_ rows: [Row]) -> [Row] {
+        rows.grouped { $0.candidate.longPeriod.map(String.init) ?? $0.candidate.arguments }
+            .map { $0[NetworkAdvice.choice($0.map(\.price.secondsPerGradient))] }
     }
 
-    private mutating func candidates(workers: Int, over cost: NetworkCost, sum: String, compressing: [Candidate]?)
-        throws(InputError) -> [Candidate]
-    {
+    private func candidates(workers: Int, sum: String, compressing: [Candidate]) throws(InputError) -> [Candidate] {
         var all =
             if let algorithms { try Candidate.running(algorithms, workers: workers, sum: sum) } else {
                 try Candidate.all(workers: workers, sum: sum) + Candidate.withLongPeriods(sum: sum)
@@ -117,28 +108,6 @@ package struct Advisor {
             !candidate.suits(parameters: min(advice.parameters, trainedParameters ?? .max))
                 && !(algorithms ?? []).contains { $0.description == candidate.algorithm.description }
         }
-        var chosen = compressing ?? []
-        if compressing == nil {
-            let usual = all.filter { $0.relaxation == .compression && codecs == nil }
-            for codec in codecs ?? [] { chosen.append(try fastest(with: codec, workers: workers, over: cost)) }
-            for other in usual {
-                chosen.append(
-                    Candidate(try fastest(with: other.codec!, workers: workers, over: cost), with: other.algorithm))
-            }
-        }
-        return all.filter { $0.relaxation == .none } + chosen
-            + all.filter { ![.none, .compression].contains($0.relaxation) }
-    }
-
-    /// The fastest exchange with a codec. Its error is unknown without gradients, so a ring that compresses at every hop
-    /// does not compete.
-    private mutating func fastest(with codec: CodecConfiguration, workers: Int, over cost: NetworkCost)
-        throws(InputError) -> Candidate
-    {
-        let all = try Exchange.all(with: codec, count: min(advice.parameters, 1 << 18), workers: workers, over: cost)
-        let coding = try advice.codingSeconds(codec, workers: workers)
-        let best = try advice.fastest(
-            among: all.filter { $0.stages <= 2 }, workers: workers, over: cost, codingSeconds: coding)
-        return try Candidate(best.exchange.compressed!)
+        return all.filter { $0.relaxation == .none } + compressing + all.filter { $0.relaxation != .none }
     }
 }

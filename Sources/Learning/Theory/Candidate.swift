@@ -38,19 +38,12 @@ package struct Candidate: Sendable, CustomStringConvertible {
         self.codec = if let codec { try CodecConfiguration(parsing: codec) } else { nil }
     }
 
-    /// All candidates for N `workers`, at least 2, the mildest relaxation first. `sum` names the fastest AllReduce.
+    /// The algorithms of the candidates that compress in each step. The benchmark of collectives chooses their codecs.
+    package static let compressingAlgorithms = ["csgd", "ec-sgd"]
+
+    /// All other candidates for N `workers`, at least 2, the mildest relaxation first. `sum` names the fastest AllReduce.
     package static func all(workers: Int, sum: String = "ring-allreduce") throws(InputError) -> [Candidate] {
-        let usualSums = ["ring-allreduce", "halving-doubling", "recursive-doubling"]
-        var all = try (usualSums.contains(sum) ? usualSums : [sum] + usualSums).map { name throws(InputError) in
-            try Candidate(.none, "gradient-aggregation", collective: name)
-        }
-        all += [
-            try Candidate(.compression, "csgd", codec: "fp16:rounding=stochastic"),
-            try Candidate(.compression, "csgd", codec: "quantize:bits=8"),
-            try Candidate(.compression, "csgd", codec: "quantize:bits=4"),
-            try Candidate(.compression, "ec-sgd", codec: "sign"),
-            try Candidate(.compression, "ec-sgd", codec: "top-k:fraction=0.01"),
-        ]
+        var all = [try Candidate(.none, "gradient-aggregation", collective: sum)]
         // With at most three workers, these graphs are complete.
         if workers > 3 {
             all.append(try Candidate(.decentralization, "dsgd:topology=exponential"))
@@ -63,14 +56,6 @@ package struct Candidate: Sendable, CustomStringConvertible {
         all.append(try Candidate(.rareAverages, "local-sgd:period=4", collective: sum))
         all.append(try Candidate(.rareAverages, "local-sgd:period=16", collective: sum))
         return all
-    }
-
-    /// The index of the candidate to recommend for these times per gradient: see `NetworkAdvice.choice`. Synchronous
-    /// candidates all make the same steps, so among them the fastest wins.
-    package static func choice(among all: [Candidate], seconds: [Double]) -> Int {
-        let index = NetworkAdvice.choice(seconds)
-        guard all[index].relaxation == .none else { return index }
-        return Cluster.indexOfFastest(zip(all, seconds).map { $0.relaxation == .none ? $1 : .infinity })
     }
 
     /// The candidates for workers at distant sites, which exchange models only rarely. `all` does not include them.
@@ -121,7 +106,7 @@ package struct Candidate: Sendable, CustomStringConvertible {
                 if !chosen.contains(where: { $0.description == next.description }) { chosen.append(next) }
             }
         }
-        let names = known.map(\.algorithm.name).reduce(into: [String]()) { if !$0.contains($1) { $0.append($1) } }
+        let names = known.grouped(by: \.algorithm.name).map { $0[0].algorithm.name } + compressingAlgorithms
         if let unknown = algorithms.first(where: { !names.contains($0.name) }) {
             throw InputError(
                 at: .algorithm, found: unknown.name,
@@ -132,14 +117,14 @@ package struct Candidate: Sendable, CustomStringConvertible {
     }
 
     /// The candidate that trains with an exchange, whose codec may be given in another form.
-    package init(_ exchange: CompressedExchange, codec: CodecConfiguration? = nil) throws(InputError) {
+    package init(_ exchange: CompressedExchange, codec: CodecConfiguration) throws(InputError) {
         relaxation = .compression
         algorithm = try Algorithm(parsing: exchange.algorithm)
         collective = exchange.route.name
-        self.codec = codec ?? exchange.codec
+        self.codec = codec
     }
 
-    init(_ other: Candidate, with algorithm: Algorithm) {
+    package init(_ other: Candidate, with algorithm: Algorithm) {
         relaxation = other.relaxation
         self.algorithm = algorithm
         collective = other.collective

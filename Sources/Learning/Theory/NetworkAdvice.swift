@@ -106,17 +106,14 @@ package struct NetworkAdvice {
             let forecast = try TrainingRun.forecast(problem: data.problem, workers: workers, options: options)
             if let chosen = forecast.chosenCollective { return chosen }
         }
-        return try fastest(among: Exchange.all(workers: workers, over: cost), workers: workers, over: cost).exchange
-            .name
+        return try fastestDenseSum(workers: workers, over: cost).exchange.name
     }
 
-    /// A codec handles fewer than 2^32 floats, so the choice for a larger model is that for a piece.
-    func fastest(among all: [Exchange], workers: Int, over cost: NetworkCost, codingSeconds: Double = 0)
-        throws(InputError) -> (exchange: Exchange, seconds: Double)
+    private func fastestDenseSum(workers: Int, over cost: NetworkCost) throws(InputError)
+        -> (exchange: Exchange, seconds: Double)
     {
         try Cluster(workers: workers, over: cost, computeSeconds: computeSeconds).fastest(
-            among: all, for: Workload(count: all[0].stages > 0 ? min(parameters, 1 << 30) : parameters),
-            codingSeconds: codingSeconds)
+            among: Exchange.all(workers: workers, over: cost), for: Workload(count: parameters))
     }
 
     /// The mean factor by which the slowest worker lengthens a period of `period` steps. The mean is taken over as many
@@ -155,8 +152,7 @@ package struct NetworkAdvice {
         /// The candidate's seconds per gradient minus those of the fastest synchronous candidate. As a function of the
         /// latency or of the seconds per megabyte, it is piecewise linear.
         func extraSeconds(_ cost: NetworkCost) throws(InputError) -> Double {
-            let least = try fastest(among: Exchange.all(workers: workers, over: cost), workers: workers, over: cost)
-                .seconds
+            let least = try fastestDenseSum(workers: workers, over: cost).seconds
             // A synchronous iteration uses one gradient of each worker.
             return try price(candidate, workers: workers, over: cost).secondsPerGradient - least / Double(workers)
         }

@@ -128,6 +128,8 @@ public struct BenchmarkRequest: Sendable {
     public var isExhaustive = false
     /// Each worker's gradient, and the shapes of its tensors. It replaces `input`.
     package var gradients: (numbers: CodecInput, shapes: [[Int]])?
+    /// The factor on measured times of codecs, if the priced vectors stand for longer ones.
+    package var codingScale = 1.0
     /// Whether the result's description has all rows and columns.
     public var isDetailed = false
     /// On the virtual clock, the number of events to keep in the result's timeline.

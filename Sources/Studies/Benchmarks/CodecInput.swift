@@ -1,6 +1,6 @@
 // Makes the vectors that the benchmarks encode. They are random or read from a file.
 
-package import Collectives
+import Collectives
 import Compression
 import Kernels
 
@@ -15,6 +15,8 @@ package enum CodecInput: Sendable {
     /// The numbers of a file, repeated as often as needed. Each further copy begins at a random place, because equal
     /// copies would make a matrix of low rank.
     case recorded([Float], path: String)
+    /// One worker's sparse gradient, from which those of the others are made: see `varied`.
+    case oneOfSparse([Float], path: String)
     /// Files of `count` numbers, which the workers of a collective take in turn. `read` returns the numbers of one file.
     case byWorker(count: Int, paths: [String], read: @Sendable (Int) throws -> [Float])
 
@@ -33,7 +35,7 @@ package enum CodecInput: Sendable {
         case .heavyTailed: "heavy-tailed"
         case .normal: "normal"
         case .sparse: "sparse"
-        case .recorded(_, let path): path
+        case .recorded(_, let path), .oneOfSparse(_, let path): path
         case .byWorker(_, let paths, _): paths.joined(separator: ",")
         }
     }
@@ -41,7 +43,7 @@ package enum CodecInput: Sendable {
     /// The number of elements in the file; nil for random vectors.
     package var recordedCount: Int? {
         switch self {
-        case .recorded(let values, _): values.count
+        case .recorded(let values, _), .oneOfSparse(let values, _): values.count
         case .byWorker(let count, _, _): count
         case .heavyTailed, .normal, .sparse: nil
         }
@@ -65,7 +67,7 @@ package enum CodecInput: Sendable {
             for i in range { unsafe vector[i] = Float(stream.nextNormal()) }
         case .sparse:
             for i in range { unsafe vector[i] = stream.next(upperBound: 100) == 0 ? Float(stream.nextNormal()) : 0 }
-        case .byWorker: preconditionFailure("only collectives take a file for each worker")
+        case .byWorker, .oneOfSparse: preconditionFailure("only collectives have a gradient for each worker")
         case .recorded(let values, _):
             let firstCopy = range.lowerBound / values.count
             let lastCopy = (range.upperBound - 1) / values.count
@@ -82,6 +84,7 @@ package enum CodecInput: Sendable {
     /// One worker's gradient of `count` floats. Workers get different random numbers.
     func gradient(count: Int, seed: UInt64, rank: Int) throws -> SampleGradient {
         if case .recorded(let values, _) = self { return SampleGradient(real: values) }
+        if case .oneOfSparse(let values, _) = self { return SampleGradient(real: Self.varied(values, for: rank)) }
         // A dedicated server ignores its gradient.
         if case .byWorker(_, let paths, let read) = self { return SampleGradient(real: try read(rank % paths.count)) }
         // The factor keeps the streams of different seeds apart, for up to that many ranks.
@@ -91,32 +94,5 @@ package enum CodecInput: Sendable {
             unsafe numbers.withUnsafeMutableBufferPointer { unsafe fill($0.baseAddress!, 0..<count, from: &stream) }
             return numbers
         }
-    }
-}
-
-extension CodecInput {
-    private static let mostSampledGradients = 32
-    /// Of a gradient with more nonzeros, evenly spaced elements stand for their neighbours.
-    private static let mostSampledNonzeros = 1 << 14
-
-    /// The nonzeros of the real gradients of N `workers`; nil unless at most a quarter of the first is nonzero.
-    /// A dense model has many zeros too, behind inactive units, but training sends it whole.
-    package func listSample(workers: Int) throws -> ListSample? {
-        guard let count = recordedCount else { return nil }
-        let sources = Set((0..<workers).map(source)).count
-        var spacing = 0
-        var pieces: [[Range<Int>]] = []
-        for rank in 0..<min(sources, Self.mostSampledGradients) {
-            let values = try gradient(count: count, seed: 1, rank: rank).numbers
-            // An odd spacing does not keep to one column of a table.
-            if rank == 0 {
-                let nonzeroCount = values.count { $0 != 0 }
-                if 4 * nonzeroCount > count { return nil }
-                spacing = (nonzeroCount / Self.mostSampledNonzeros) | 1
-            }
-            let nonzeros = stride(from: 0, to: count, by: spacing).filter { values[$0] != 0 }
-            pieces.append(nonzeros.map { $0..<min(count, $0 + spacing) })
-        }
-        return ListSample(count: count, pieces: pieces, population: Double(sources))
     }
 }

@@ -34,10 +34,10 @@ import Testing
     @Test(FewFlights())
     func `a large model without data: what an iteration takes, and below which bandwidth 4 bits pay`() throws {
         let options = "--parameters 25e6 --compute 40ms --workers 8 --bandwidth 10Gbps --latency 50us"
-        let alike = try advice(options)
-        let ring = try #require(alike.candidates.first { $0.exchange == "ring-allreduce" })
-        // After the computation, there are 14 messages of 100 / 8 MB each.
-        #expect(abs(ring.secondsPerIteration - (40e-3 + 14 * (50e-6 + 100.0 / 8 * 8e-4))) < 1e-9)
+        let alike = try advice(options + " --codec quantize:bits=4")
+        let sum = try #require(alike.candidates.first { $0.exchange == "halving-doubling" })
+        // After the computation, there are 6 messages with 14 eighths of the 100 MB.
+        #expect(abs(sum.secondsPerIteration - (40e-3 + 6 * 50e-6 + 14 * 100.0 / 8 * 8e-4)) < 1e-9)
         let four = try #require(alike.candidates.first { $0.exchange.hasPrefix("quantize:bits=4") })
         #expect(try #require(four.paysBelowBitsPerSecond) > 1e9 && four.speedUp > 1)
         let uneven = try advice(options + " --straggler constant:3:3 --algorithm gradient-aggregation,ad-psgd")
@@ -112,7 +112,7 @@ import Testing
 
     @Test func `ranges give a line for each place`() throws {
         let outcome = try workspace.relaxed(
-            "advise --parameters 1e6 --compute 1ms --workers 4-5 --bandwidth 1Gbps-10Gbps --codec-time none --csv places.csv"
+            "advise --parameters 1e6 --compute 1ms --workers 4-5 --bandwidth 1Gbps-10Gbps --codec-time none --codec sign;int8 --algorithm csgd --csv places.csv"
         )
         #expect(outcome.code == 0, "\(outcome.errors)")
         let lines = try workspace.text("places.csv").split(separator: "\n")

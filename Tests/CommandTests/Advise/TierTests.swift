@@ -25,6 +25,8 @@ import Testing
     /// The model has 4 MB, and each of the 6 messages of a ring takes 8 s.
     private let slow = "--parameters 1e6 --compute 100ms --workers 4 --bandwidth 1Mbps --latency 0 --codec-time none"
 
+    private let codecs = " --codec fp16:rounding=stochastic;quantize:bits=8;quantize:bits=4;sign;top-k:fraction=0.01"
+
     private func advice(_ options: String) throws -> (record: Advice, text: String) {
         let outcome = try workspace.relaxed("advise \(options) --json advice.json")
         try #require(outcome.code == 0, "\(outcome.errors)")
@@ -32,10 +34,10 @@ import Testing
     }
 
     @Test func `without data the first lines give the limit, and a candidate for each tier`() throws {
-        let (record, text) = try advice(slow)
-        #expect(record.candidates.count == 16 && !record.candidates.contains { $0.algorithm.hasPrefix("diloco") })
+        let (record, text) = try advice(slow + codecs)
+        #expect(record.candidates.count == 14 && !record.candidates.contains { $0.algorithm.hasPrefix("diloco") })
         #expect(record.tiers.map(\.tier) == ["exact gradients", "compressed", "local steps"])
-        #expect(record.tiers.map(\.candidates.count) == [3, 5, 17])
+        #expect(record.tiers.map(\.candidates.count) == [1, 5, 17])
         for (index, period) in [(2, 32.0), (7, 128), (12, 512)] {
             let (plain, coded) = (record.tiers[2].candidates[index], record.tiers[2].candidates[index + 2])
             #expect(abs(plain.secondsPerIteration - (0.1 + 48 / period)) < 1e-9)
@@ -116,9 +118,9 @@ import Testing
     }
 
     @Test func `times and speed-ups in the table agree, also for asynchronous workers`() throws {
-        let text = try advice(slow.replacing("1Mbps --latency 0", with: "10Mbps --latency 10us")).text
+        let text = try advice(slow.replacing("1Mbps --latency 0", with: "10Mbps --latency 10us") + codecs).text
         let rows = text.matches(of: /\n(\S+) .* ([\d.]+) (m?s) +([\d.]+)(?=\n)/)
-        #expect(rows.count >= 16 && rows.contains { $0.1 == "asgd" } && text.contains(" 4 gradients "))
+        #expect(rows.count >= 14 && rows.contains { $0.1 == "asgd" } && text.contains(" 4 gradients "))
         for row in rows {
             let seconds: Double = Double(row.2)! * (row.3 == "s" ? 1 : 1e-3)
             let synchronous = seconds * Double(row.4)!
@@ -139,12 +141,21 @@ import Testing
     @Test func `only the named algorithms are compared, with their own settings`() throws {
         let (record, text) = try advice(slow + " --algorithm diloco:period=48,csgd --details")
         #expect(
-            record.candidates.map(\.algorithm) == ["csgd", "csgd", "csgd"] + repeatElement("diloco:period=48", count: 3)
+            record.candidates.map(\.algorithm) == ["csgd"] + repeatElement("diloco:period=48", count: 3)
         )
         #expect(record.tiers.map(\.tier) == ["compressed", "local steps"])
-        #expect(abs(record.candidates[3].speedUp - 48.1 / 1.1) < 1e-6)
+        #expect(abs(record.candidates[1].speedUp - 48.1 / 1.1) < 1e-6)
         #expect(record.command?.contains("--algorithm diloco:period=48") == true)
         #expect(!text.contains("gradient-aggregation"))
+    }
+
+    @Test func `without data the advice has the codec of the benchmark`() throws {
+        let advised = try #require(try advice(slow).record.tiers[1].candidates.first).name
+        let bench = try workspace.relaxed(
+            "bench collectives --input heavy-tailed -b 4000000 --clock virtual --workers 4 --bandwidth 1Mbps --latency 0 --codec-time none"
+        )
+        #expect(
+            advised == "csgd eden:bits=2" && bench.output.hasPrefix("at 1.00 Mbps: eden:bits=2 on "), "\(bench.output)")
     }
 
     @Test func `asynchrony gets a line if it gains`() throws {
@@ -185,7 +196,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("--parameters 9 --algorithm hogwild", "a candidate for 8 workers: gradient-aggregation, csgd"),
+        ("--parameters 9 --algorithm hogwild", "a candidate for 8 workers: gradient-aggregation, dsgd"),
         ("--parameters 9 --algorithm fedavg", "found fedavg, expected a candidate"),
         ("--parameters 9 --algorithm scaffold", "found scaffold, expected a candidate"),
         ("--parameters 9 --algorithm csgd,fedbuff", "found fedbuff, expected a candidate"),

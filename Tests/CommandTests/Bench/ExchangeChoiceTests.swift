@@ -73,7 +73,7 @@ import Training
 
     @Test func `the advice names the collective of its codec, and keeps an algorithm's settings`() throws {
         let advise = "advise --parameters 100k --compute 1ms --workers 16 --codec-time none --algorithm"
-        let text = try workspace.relaxed("\(advise) csgd --details").output
+        let text = try workspace.relaxed("\(advise) csgd --codec fp16:rounding=stochastic --details").output
         #expect(text.contains(/fp16:rounding=stochastic on \w+-doubling/), "\(text)")
         try expectRefusal("\(advise) csgd:nonsense=3", in: workspace, ["nonsense"])
     }

@@ -96,7 +96,7 @@ struct LawOfBenchmarksTests {
         #expect(result.notes.count == 1 && result.description.hasSuffix(outcome.output) && result.answer.count == 2)
         #expect(
             outcome.errors
-                == "note: all workers have the same gradient; different ones can have much larger errors and longer lists\n"
+                == "note: all workers have the same gradient; different ones can have much larger errors\n"
         )
     }
 

@@ -65,21 +65,21 @@ import Testing
         #expect(try simulateTwoMessages("--axis-end 30").errors.contains("needs --svg"))
     }
 
-    /// The model has 4 MB, which take 32 ms. The ring takes 14 (1 + 4) ms, and halving-doubling 6 + 56 ms.
+    /// The model has 4 MB, which take 32 ms. Halving-doubling takes 6 + 56 ms.
     @Test(FewFlights()) func `advice for one network and for several`() throws {
         let line = "advise --parameters 1e6 --compute 10ms --latency 1ms --codec-time 2ms"
-        let one = line + " --workers 8 --bandwidth 1Gbps"
+        let one = line + " --workers 8 --bandwidth 1Gbps --codec fp16:rounding=stochastic"
         expectLines(
             try output(one + " --json record"),
-            ["algorithm, exchange|8 gradients|speed-up", "gradient-aggregation, ring-allreduce|80 ms|0.900"])
+            ["algorithm, exchange|8 gradients|speed-up", "gradient-aggregation, halving-doubling|72 ms|1.00"])
         try expectNumbers(
             workspace.text("record"),
             [
                 "workers": 8, "bitsPerSecond": 1e9, "asked.parameters": 1e6, "asked.computeSeconds": 0.01,
-                "asked.latencySeconds": 0.001, "candidates.0.secondsPerIteration": 0.08,
-                "candidates.0.bytesPerIteration": 56e6, "candidates.0.secondsPerGradient": 0.01,
-                "candidates.0.speedUp": 0.9, "candidates.3.codingSecondsPerMegabyte": 0.002,
-                "candidates.3.paysBelowBitsPerSecond": 1.75004e9, "candidates.9.paysAboveLatencySeconds": 0.00200003,
+                "asked.latencySeconds": 0.001, "candidates.0.secondsPerIteration": 0.072,
+                "candidates.0.bytesPerIteration": 56e6, "candidates.0.secondsPerGradient": 0.009,
+                "candidates.0.speedUp": 1, "candidates.1.codingSecondsPerMegabyte": 0.002,
+                "candidates.1.paysBelowBitsPerSecond": 1.75004e9, "candidates.3.paysAboveLatencySeconds": 0.00200003,
             ])
         expectLines(
             try output(one + " --details"),

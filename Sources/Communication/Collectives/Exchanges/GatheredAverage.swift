@@ -39,7 +39,8 @@ extension CompressedAverage {
         let lengthBytes = MemoryLayout<Int>.size
         for number in 0..<DoublingRound.count(workers: workers) {
             let round = DoublingRound(number, workers: workers)
-            let (sent, source) = (round.sent(by: rank), round.source(of: rank))
+            let sent = round.sent(by: rank)
+            let source = round.source(of: rank)
             let bytes = sent.reduce(0) { unsafe $0 + messages[$1].count }
             try unsafe communicator.send(
                 byteCount: bytes + sent.count * lengthBytes, pricedAs: bytes, to: round.target(of: rank)

@@ -62,8 +62,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
     let bitsPerSecond: Double
     /// The candidates, the mildest relaxation first.
     private(set) var lines: [Line]
-    /// The synchronous candidates, even if they are not in `lines`.
-    private let exact: [Line]
+    /// The synchronous candidate, even if it is not in `lines`.
+    private let exact: Line?
     /// The candidates with long averaging periods, which are not in `lines`. In the JSON record they appear only under
     /// `tiers`.
     private let longPeriodLines: [Line]
@@ -170,7 +170,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
     }
 
-    init(_ header: AdviceHeader, _ all: [Line], exact: [Line], over cost: NetworkCost, listsLongPeriods: Bool) {
+    init(_ header: AdviceHeader, _ all: [Line], exact: Line?, over cost: NetworkCost, listsLongPeriods: Bool) {
         self.header = header
         self.exact = exact
         workers = all[0].workers
@@ -191,7 +191,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
     var overall: (best: Line, forAdam: Line?, exactSeconds: Double) {
         let all = lines + longPeriodLines
         let (best, forAdam) = Line.choice(among: all, isWithData: header.isWithData)
-        return (all[best], forAdam, exact.map { $0.seconds(isWithData: header.isWithData) }.min() ?? .infinity)
+        return (all[best], forAdam, exact?.seconds(isWithData: header.isWithData) ?? .infinity)
     }
 
     /// Adds the `relaxed train` commands that the output needs, and with data those of the `count` best candidates. Each
@@ -408,7 +408,7 @@ extension AdviceRecord.Line {
         func choose(_ seconds: [Double]) -> Int {
             isWithData
                 ? Cluster.indexOfFastest(seconds)
-                : Candidate.choice(among: lines.map(\.row.candidate), seconds: seconds)
+                : NetworkAdvice.choice(seconds)
         }
         let seconds = lines.map { $0.seconds(isWithData: isWithData) }
         let best = choose(seconds)

@@ -1,7 +1,6 @@
 // Finds how soon each candidate of `relaxed advise` reaches a target on the user's data. The main thread uses this code.
 
 import Benchmarks
-import Collectives
 import CommandOptions
 import Compression
 import Experiments
@@ -14,7 +13,7 @@ import SwitchModel
 import Theory
 import Training
 
-/// Takes the codecs from the benchmark of collectives, and the rows needed from the search of a study.
+/// Takes the rows needed from the search of a study.
 struct AdviceSearch {
     /// The searches end after this time, which leaves some of a minute for the printed commands.
     private static let budgetSeconds = 50.0
@@ -40,46 +39,6 @@ struct AdviceSearch {
     }
 
     var notes: [String] { omitted.sorted { $0.key < $1.key }.map { "no result for \($1.distinct.abridged): \($0)" } }
-
-    /// For each network: the best exchange with a codec, and the best for Adam. Each of the user's codecs gets its best.
-    /// `scale` is the size of the priced model over that of the trained one.
-    func compressing(workers: Int, over networks: [NetworkCost], scale: Double, among algorithms: [Algorithm]?) throws
-        -> [[Candidate]]
-    {
-        let codecs = try given.codecList()
-        let allowed = algorithms?.filter { ["csgd", "ec-sgd"].contains($0.name) }
-        if codecs == nil && allowed?.isEmpty == true { return networks.map { _ in [] } }
-        let (problem, batchSize, seed) = (rows.problem, batchSize, given.seed ?? 1)
-        let x = problem.initialParameters(seed: seed)
-        var request = BenchmarkRequest(.collectives)
-        let gradients = CodecInput.byWorker(count: x.count, paths: (0..<workers).map(String.init)) {
-            try problem.minibatchGradient(at: x, batchSize: batchSize, seed: seed, rank: $0)
-        }
-        request.gradients = (gradients, problem.parameterShapes)
-        request.codecs = codecs ?? []
-        request.workers = workers
-        request.clock = .virtual
-        request.networks = try networks.map { try $0.scalingTransfers(by: scale) }
-        request.codecTime = try given.codingTime().map { time in
-            if case .perMegabyte(let seconds) = time { .perMegabyte(seconds: scale * seconds) } else { time }
-        }
-        if (request.codecTime ?? .measured) == .measured { request.givenRounds = 1 }
-        // A ring with error feedback would need a further option.
-        let coded = try request.run().collectiveRows.filter { ($0.exchange?.stages ?? .max) <= 2 }
-        return try request.networks.map { network in
-            let own = coded.filter { networks.count == 1 || $0.bitsPerSecond == network.bitsPerSecond }
-            guard let codecs else {
-                let admitted = own.filter { row in allowed?.contains { $0.name == row.exchange?.algorithm } ?? true }
-                return try admitted.recommended.compactMap(\.exchange).map {
-                    try Candidate($0, codec: CodecConfiguration(parsing: "\($0.codec)"))
-                }
-            }
-            return try codecs.compactMap { codec in
-                let best = own.filter { $0.algorithm.codec?.description == codec.description }.bestRoute
-                return try best?.exchange.map { try Candidate($0, codec: codec) }
-            }
-        }
-    }
 
     /// Gives each line its rows needed. The search may take this `share` of the time that is left.
     mutating func complete(

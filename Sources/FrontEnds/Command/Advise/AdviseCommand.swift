@@ -37,9 +37,9 @@ struct AdviseCommand: VerbCommand {
         try check(isRange: sweep.isRange)
         if let sizes = given.vectorSizes { return try compareImplementations(sizes, sweep) }
         let algorithms = try given.algorithm.map { try Algorithm.list(parsing: $0) }
-        // Before any data is read, refuse an algorithm that has no candidate.
+        // Before any data is read, refuse an algorithm that has no candidate, and an unknown codec.
         if let algorithms { _ = try Candidate.running(algorithms, workers: sweep.workers[0]) }
-        let codecs = try given.codecList()
+        _ = try given.codecList()
         let plan = try DataPlan(given, path: data)
         let output = try OutputPlan(given, inputs: plan.inputs)
         output.note(sweep.networks[0].notes(workers: sweep.workers.max() ?? 1, servers: 1))
@@ -72,10 +72,11 @@ struct AdviseCommand: VerbCommand {
         var progressLine = ProgressLine(isQuiet: output.isQuiet)
         var advice = NetworkAdvice(
             parameters: parameterCount, computeSeconds: computeSeconds, codecSecondsPerMegabyte: codingSeconds)
-        if let problem, let batchSize, given.asParameters == nil { advice.data = (problem, batchSize) }
+        let minibatches = problem.map { ($0, batchSize ?? 1) }
+        if given.asParameters == nil { advice.data = minibatches }
+        let codecs = AdvisedCodecs(given: given, parameters: parameterCount, data: minibatches, algorithms: algorithms)
         var advisor = Advisor(advice, straggler: given.straggler, seed: seed)
         advisor.algorithms = algorithms
-        advisor.codecs = codecs
         advisor.findsBreakEven = !sweep.isRange && (output.isDetailed || given.json != nil || given.csv != nil)
         advisor.trainedParameters = problem?.parameterCount
         var header = AdviceHeader(
@@ -88,13 +89,11 @@ struct AdviseCommand: VerbCommand {
         var records: [AdviceRecord] = []
         let placeCount = sweep.workers.count * sweep.networks.count
         for workers in sweep.workers {
-            let scale = Double(parameterCount) / Double(problem?.parameterCount ?? 1)
-            let compressing = try search?.compressing(
-                workers: workers, over: sweep.networks, scale: scale, among: algorithms)
+            let compressing = try codecs.candidates(workers: workers, over: sweep.networks)
             for (index, network) in sweep.networks.enumerated() {
                 progressLine.update(
                     .init(label: "N = \(workers)", fraction: Double(records.count) / Double(placeCount)))
-                let (rows, exact) = try advisor.rows(workers: workers, over: network, compressing: compressing?[index])
+                let (rows, exact) = try advisor.rows(workers: workers, over: network, compressing: compressing[index])
                 // A map compares each winner with synchronous SGD, even if the user has named other algorithms.
                 let addsExact = sweep.isRange && !rows.contains { $0.candidate.relaxation == .none }
                 var lines = (rows + (addsExact ? [exact] : [])).map {
@@ -107,7 +106,8 @@ struct AdviseCommand: VerbCommand {
                 header.seeds = search == nil ? nil : [seed]
                 records.append(
                     AdviceRecord(
-                        header, Array(lines.prefix(rows.count)), exact: lines.filter(\.isSynchronous), over: network,
+                        header, Array(lines.prefix(rows.count)), exact: lines.first(where: \.isSynchronous),
+                        over: network,
                         listsLongPeriods: algorithms != nil || search != nil))
             }
         }

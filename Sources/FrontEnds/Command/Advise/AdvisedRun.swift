@@ -24,6 +24,8 @@ struct AdvisedRun {
 
     /// The time of an iteration is measured over at least this many iterations.
     private static let fewestIterations = 64
+    /// With more workers and no data, a run would take longer than all the advice, so its price stands for it.
+    private static let mostTimedWorkers = 128
     /// The rows needed are a median of seeds. If the command's seed misses the target, these factors on its steps and its
     /// step size are tried in turn.
     private static let attempts = [(1, 1), (1.1, 1), (1.25, 1), (1.5, 0.85), (2, 0.7), (4, 0.5), (8, 0.35)]
@@ -41,7 +43,9 @@ struct AdvisedRun {
         rows: (any TrainingRows)?, team: WorkerTeam
     ) throws {
         var options = RunOptions(given, header, line)
-        let (run, workers, algorithm) = (Options.run, line.workers, line.row.candidate.algorithm)
+        let run = Options.run
+        let workers = line.workers
+        let algorithm = line.row.candidate.algorithm
         func train() throws -> RunRecord {
             let plan = try VariantRequest(options.given(for: .train), data: data ?? Self.standIn?.path)
             let machine = try Topology.ofThisMachine()
@@ -71,11 +75,10 @@ struct AdvisedRun {
             options.set(run.maxSeconds, limit.map { Quantity.typedSeconds($0) })
             // A pilot would take longer than the run, whose model is of no interest.
             options.set(run.stepSize, "auto")
-            record = try train()
+            if workers <= Self.mostTimedWorkers { record = try train() }
         }
-        guard let measured = header.isWithData ? record?.secondsToTarget : record?.exchange?.secondsPerIteration else {
-            return nil
-        }
+        let perIteration = record.map(\.exchange?.secondsPerIteration) ?? line.row.price.seconds
+        guard let measured = header.isWithData ? record?.secondsToTarget : perIteration else { return nil }
         command = ShellCommand(["relaxed", "train"] + (data.map { [$0] } ?? []), options.texts)
         seconds = measured
         updates = record?.updatesToTarget

@@ -116,7 +116,7 @@ private struct ComputingPrograms: RankPrograms {
         self.exchanges = exchanges
         self.computeSeconds = computeSeconds
         operationCounts = exchanges.dropLast().map { exchange in
-            (0..<exchange.rankCount).map { exchange.operations(of: $0).count }
+            (0..<exchange.rankCount).map { exchange.operationCount(of: $0) }
         }
     }
 
@@ -144,8 +144,9 @@ extension RankPrograms {
     }
 
     /// The bytes that all ranks send.
-    var sentBytes: Double {
-        (0..<rankCount).lazy.flatMap(operations).reduce(0) { sum, operation in
+    func sentBytes(over cost: NetworkCost) -> Double {
+        if let price = formula(over: cost), price.isExact { return (1e6 * price.megabytes).rounded() }
+        return (0..<rankCount).lazy.flatMap(operations).reduce(0) { sum, operation in
             if case .send(_, let megabytes) = operation { sum + (1e6 * megabytes).rounded() } else { sum }
         }
     }

@@ -50,22 +50,39 @@ package struct ExchangeError: Sendable {
     /// A sum of 16-bit floats ("halves") runs on at most this many elements, for all workers together.
     private static let mostHalves = 1 << 21
 
+    /// Beyond this many random numbers in all, a sample of shorter vectors stands for them.
+    private static let mostRandomNumbers = 1 << 24
+    private static let sample = (workers: 16, count: 1 << 15)
+
+    /// The length of the real vectors, and their number of chunks, if a sample of random numbers stands for them.
+    private let whole: (count: Int, chunks: Int)?
+
     package init(_ exchange: CompressedExchange, of input: CodecInput, count: Int, workers: Int, seed: UInt64) {
         self.exchange = exchange
-        groups = exchange.codedGroups?.groups
         self.input = input
-        self.count = count
-        self.workers = workers
         self.seed = seed
+        // The error of independent numbers hardly depends on N, unless every worker adds to it in turn.
+        let takesSample =
+            input.recordedCount == nil && count > Self.mostRandomNumbers / workers && exchange.stages <= 2
+            && !exchange.sumsHalves && exchange.codec.hasFixedSize
+        let hasChunks = exchange.route.collective == .multiServer || exchange.codedGroups != nil
+        let chunks = hasChunks ? workers : 1
+        whole = takesSample ? (count, chunks) : nil
+        groups = takesSample ? nil : exchange.codedGroups?.groups
+        self.workers = takesSample ? min(workers, Self.sample.workers) : workers
+        // What a codec that adds up sends, and so its error, depends on the length of the vector.
+        let isShortened = takesSample && !exchange.codec.isSummable
+        let sampleCount = min(Self.sample.count, max(1, count / chunks) * min(chunks, self.workers))
+        self.count = isShortened ? sampleCount : count
     }
 
-    /// Whether the error is that of some elements only.
-    var isSample: Bool { exchange.sumsHalves && count > Self.mostHalves / workers }
+    /// Whether the error is that of some elements or workers only.
+    var isSample: Bool { whole != nil || exchange.sumsHalves && count > Self.mostHalves / workers }
 
     private var configuration: CodecConfiguration { exchange.codec }
     private var collective: CompressedCollective { exchange.route.collective }
     private var isRing: Bool { collective == .ring }
-    private var hasServerPerChunk: Bool { collective == .multiServer || groups != nil }
+    private var hasServerPerChunk: Bool { collective == .multiServer || exchange.codedGroups != nil }
     private var chunkCount: Int { isRing || hasServerPerChunk ? workers : 1 }
     /// If the codec works only between groups, each of them counts as one worker, whose gradient is their mean. The
     /// random draws then differ from those of the real exchange.
@@ -113,6 +130,11 @@ package struct ExchangeError: Sendable {
             for site in 0..<chunkCount { totals.add(totalsByThread[site % threads][site / threads]) }
         } else {
             try average(0..<chunkCount, into: &totals, stop: stop)
+        }
+        if let whole, count < whole.count {
+            let chunkLength = max(1, whole.count / whole.chunks)
+            totals.plainBytes = 4 * chunkLength
+            totals.encodedBytes = try configuration.makeCodec(count: chunkLength).maximumEncodedBytes
         }
         return totals
     }

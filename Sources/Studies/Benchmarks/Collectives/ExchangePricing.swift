@@ -10,8 +10,8 @@ import Training
 
 /// The times of one collective on any virtual network, for models too large to hold N times.
 ///
-/// A codec is timed in a `CodecTrial`, once for each round and size. Its error and the size of each message are those of
-/// the whole input at the true N. Gossip, and a collective without a codec, are checked on a short vector. All networks
+/// A codec is timed in a `CodecTrial`, once for each round and size. `ExchangeError` gives its error and the size of each
+/// message. Gossip, and a collective without a codec, are checked on a short vector. All networks
 /// share these measurements.
 package final class ExchangePricing {
     /// What decides the error and the messages. The route matters only for a sum in 16 bits.
@@ -29,7 +29,12 @@ package final class ExchangePricing {
     /// The size of the vector on which sums are checked. Its length is prime, so that the chunks differ.
     private static let checkedBytes = 4 * 1_021
 
-    package init() {}
+    /// The bytes that all ranks send in an exchange, by the size of the vector.
+    private var sentBytes: [Int: Double] = [:]
+    private let codingScale: Double
+
+    /// Measured times of codecs are multiplied by `codingScale`.
+    package init(codingScale: Double) { self.codingScale = codingScale }
 
     /// Whether the messages of this collective can be predicted.
     package static func suits(_ collective: SweptCollective) -> Bool {
@@ -55,7 +60,8 @@ package final class ExchangePricing {
             notes.append("codecs are timed on a sample")
         }
         if sweep.error(bytes: bytes)?.isSample == true {
-            notes.append("the error in 16 bits is that of a sample; others are of the whole input")
+            let errors = sweep.input.recordedCount == nil ? "errors are those" : "the error in 16 bits is that"
+            notes.append("\(errors) of a sample")
         }
         if sweep.hasFeedback && !codec.hasFixedSize && !codec.isSummable {
             notes.append("error feedback changes the size of later messages of \(codec); its time is for the first")
@@ -75,15 +81,18 @@ package final class ExchangePricing {
                     messages.programs(perMegabyte, $0)
                 }
             }
-            let noSlowdown = [Double](repeating: 1, count: sweep.workers)
-            let cycle = messages.programs(0, noSlowdown)
+            if sentBytes[bytes] == nil {
+                let cycle = messages.programs(0, [Double](repeating: 1, count: sweep.workers))
+                sentBytes[bytes] =
+                    cycle.reduce(0) { $0 + $1.sentBytes(over: sweep.clock.cost ?? .free) } / Double(sweep.cycle)
+            }
             let floatsPerMegabyte = 250_000
             let coding =
                 try sweep.codecTime.seconds(floats: floatsPerMegabyte)
-                ?? measuredSeconds(sweep, bytes: bytes, round: round)
+                ?? codingScale * measuredSeconds(sweep, bytes: bytes, round: round)
             var predicted = CollectiveRound(
                 bytes: bytes, done: seconds(perMegabyte: coding),
-                sentBytes: cycle.reduce(0) { $0 + $1.sentBytes } / Double(sweep.cycle), wrong: wrong)
+                sentBytes: sentBytes[bytes]!, wrong: wrong)
             // The part of the time that is due to the measured codec. `CollectiveRow` reads it from the first round.
             if round == 0, sweep.codecTime == .measured, coding > 0 {
                 predicted.codingSeconds = predicted.done[0] - seconds(perMegabyte: 0)[0]

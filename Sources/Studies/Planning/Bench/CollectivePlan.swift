@@ -124,9 +124,11 @@ struct CollectivePlan {
         notes +=
             gradient.notes + gradient.notes(onWorkers: workerCounts)
             + networks[0].notes(workers: mostWorkers, servers: 0)
-        if gradient.numbers.isShared, mostWorkers > 1, collectives.contains(where: \.isCompressedAllReduce) {
-            notes.append(
-                "all workers have the same gradient; different ones can have much larger errors and longer lists")
+        guard mostWorkers > 1, collectives.contains(where: \.isCompressedAllReduce) else { return }
+        if gradient.numbers.isShared {
+            notes.append("all workers have the same gradient; different ones can have much larger errors")
+        } else if case .oneOfSparse = gradient.numbers {
+            notes.append("the nonzeros of the other workers are estimated; a file for each worker gives exact times")
         }
     }
 
@@ -233,7 +235,7 @@ struct CollectivePlan {
         throws(InputError)
     {
         let mayBePriced = request.clock == .virtual && request.timelineEvents == 0 && ExchangePricing.suits(collective)
-        let sharedPricing = ExchangePricing()
+        let sharedPricing = ExchangePricing(codingScale: request.codingScale)
         let option = "\(Setting.algorithm)"
         let sizeSource = gradient.paths.first ?? "-e"
         let freeBytes = request.freeBytes ?? .max
@@ -266,7 +268,9 @@ struct CollectivePlan {
             }
             notes += pricing?.notes(on: sweep) ?? []
             var predicted: [Double]?
-            if request.clock.isModel {
+            if pricing != nil, sweep.isBackToBack, !collective.isPredictable {
+                sweep.iterations = sizes.map { _ in request.iterations ?? 1 }
+            } else if request.clock.isModel {
                 predicted = try planAndPredict(&sweep, Self.straggler(request, workers: workers), over: network)
             } else {
                 planIterations(of: &sweep, among: contestants)

@@ -52,12 +52,23 @@ struct ExchangeContestants {
             return usual.filter { request.clock == .native || $0 != .direct }.map { .allReduce($0) }
         }
         var fastest: Set<String> = []
+        // If N is no power of two, an all-gather of whole vectors takes fewer steps than any AllReduce.
+        let gathering = Exchange.coded(
+            CompressedExchange(try CodecConfiguration(parsing: "identity"), by: .doublingAllGather, hasFeedback: false))
+        var mayGather = false
         for network in networks {
-            for count in counts { fastest.insert(try fastestPlain(over: network, count: count).exchange.name) }
+            for count in counts {
+                let plain = try fastestPlain(over: network, count: count)
+                fastest.insert(plain.exchange.name)
+                let gathered = try cluster(over: network).fastest(
+                    among: [plain.exchange, gathering], for: Workload(count: count, lists: lists))
+                if request.asksForChoice, ExchangeChoice.tie * gathered.seconds < plain.seconds { mayGather = true }
+            }
         }
         // Slow workers can change which AllReduce is the fastest, so with stragglers all of them compete.
         return try Exchange.all(workers: workers, over: networks[0])
             .filter { request.straggler != nil || fastest.contains($0.name) }.map(SweptCollective.init)
+            + (mayGather ? [SweptCollective(gathering)] : [])
     }
 
     /// The fastest exchanges with a codec; nil if it keeps its usual one. An exchange that compresses more often has a
@@ -85,7 +96,8 @@ struct ExchangeContestants {
                         among: all, for: Workload(count: count), codingSeconds: coding)
                     if isFastest || mayBeShorter || best.seconds < plainSeconds { found.append(best.exchange) }
                     all.removeAll { $0.stages >= best.exchange.stages }
-                    isFastest = false
+                    // A ring that compresses at every hop suits few algorithms, so the next best stays in any case.
+                    isFastest = best.exchange.stages > 2
                 }
             }
         }

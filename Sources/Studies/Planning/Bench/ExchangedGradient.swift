@@ -55,7 +55,7 @@ struct ExchangedGradient {
         if let input = try request.inputWithoutFile() {
             // Only random numbers can have any size.
             if input.isShared { try request.refuseSizes(besides: input.name) }
-            numbers = input
+            numbers = request.input.map { CodecInput(ofOneWorker: $0, path: input.name) } ?? input
             return
         }
         let names = request.inputNames.flatMap(Self.files)
@@ -78,7 +78,7 @@ struct ExchangedGradient {
             if isZero {
                 throw InputError(at: file.name, found: "only zeros", expected: "a gradient whose error can be measured")
             }
-            numbers = .recorded(values, path: names[0])
+            numbers = CodecInput(ofOneWorker: values, path: names[0])
             return
         }
         // Each worker has a file. Check the shapes of all files now, but read their values only on demand.

@@ -85,6 +85,9 @@ extension RunPlan {
             return PlainSum(try fastestSum(over: cost, parts: parts), isChosen: true, for: self)
         }
         if let hierarchy = try hierarchy() { return PlainSum(.hierarchical(hierarchy), for: self) }
+        _ = try collectiveName(
+            among: AllReduceAlgorithm.allCases.map(\.rawValue),
+            besides: [Hierarchy.name] + ExchangeRoute.gathering.map(\.name))
         return PlainSum(.flat(try allReduce()), for: self)
     }
 
@@ -125,7 +128,8 @@ extension RunPlan {
                 }
             }
         }
-        let name = try collectiveName(among: routes.map(\.name), or: insteadOfOthers)
+        let others = collectives.contains(.natural) ? [Hierarchy.name] : []
+        let name = try collectiveName(among: routes.map(\.name), besides: others, or: insteadOfOthers)
         return try CompressedMean(
             codec, by: routes.first { $0.name == name } ?? fallback, hasFeedback: hasFeedback, for: self)
     }

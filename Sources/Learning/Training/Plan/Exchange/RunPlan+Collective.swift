@@ -58,8 +58,11 @@ extension RunPlan {
         return try Hierarchy(following: places, at: place)
     }
 
-    /// The value of `--collective`, if it is given. Throws unless it is one of `names`. `hint` ends the error message.
-    func collectiveName(among names: [String], or hint: String = "") throws(InputError) -> String? {
+    /// The value of `--collective`, if it is given. Throws unless it is one of `names`. `hint` ends the error message,
+    /// which also lists the `others` that the caller has ruled out.
+    func collectiveName(among names: [String], besides others: [String] = [], or hint: String = "") throws(InputError)
+        -> String?
+    {
         guard let name = options.exchange.collective else { return nil }
         if names.contains(name) { return name }
         // An AllReduce has another name if it sums the output of a codec. Suggest that name if it is supported.
@@ -67,7 +70,7 @@ extension RunPlan {
         if let sumName, names.contains(sumName) {
             throw InputError(at: .collective, found: "\(name) for \(options.algorithm.name)", expected: sumName + hint)
         }
-        let error = InputError(at: "\(Setting.collective)", unknown: name, expected: names)
+        let error = InputError(at: "\(Setting.collective)", unknown: name, expected: names + others)
         throw InputError(
             at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + hint)
     }

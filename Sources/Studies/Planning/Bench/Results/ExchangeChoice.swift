@@ -80,14 +80,12 @@ extension [CollectiveRow] {
         self.min { ($0.rankedError, $0.done.p50Seconds) < ($1.rankedError, $1.done.p50Seconds) }
     }
 
-    /// The best of one codec's exchanges. If all exceed the limit on the error, it is the fastest.
-    package var bestRoute: CollectiveRow? {
-        ExchangeChoice(among: self)?.best ?? self.min { $0.done.p50Seconds < $1.done.p50Seconds }
-    }
-
-    /// The recommended exchange among these, followed by that for Adam if it is another.
+    /// The recommended exchange among these, followed by that for Adam if it is another. If all exceed the limit on the
+    /// error, it is the fastest.
     package var recommended: [CollectiveRow] {
-        ExchangeChoice(among: self).map { [$0.best, $0.forAdam].compactMap(\.self) } ?? []
+        let choice = ExchangeChoice(among: self)
+        return [choice?.best ?? self.min { $0.done.p50Seconds < $1.done.p50Seconds }, choice?.forAdam].compactMap(
+            \.self)
     }
 }
 

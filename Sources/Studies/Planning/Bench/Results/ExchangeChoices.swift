@@ -186,7 +186,7 @@ struct ExchangeChoices {
         let contestants = contestants
         let lines = zip(contestants, tableLines(contestants).lines).map { rows, line in (row: rows[0], line: line) }
         let bestRoutes = shown.grouped { [$0.algorithm.codec?.description, $0.network] }.compactMap(
-            \.bestRoute?.algorithm)
+            \.recommended.first?.algorithm)
         /// 0 for a codec's slower collectives, 2 for the lines that the answer names, and 1 for the others.
         func rank(_ row: CollectiveRow) -> Int {
             if namesInAnswer.contains(name(row)) { 2 } else if bestRoutes.contains(row.algorithm) { 1 } else { 0 }
