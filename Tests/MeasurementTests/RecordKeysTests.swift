@@ -81,7 +81,8 @@ import Testing
         // Only partitions by a column have `values`, and only logs have `workerIDs`. The last five would change what the known run shows.
         #expect(
             unset == [
-                "estimatedParts", "rmse", "rank", "server", "values", "workerIDs", "probes", "pricedBytesSent", "bound",
+                "estimatedParts", "prefersAUC", "rmse", "rank", "server", "values", "workerIDs", "probes",
+                "pricedBytesSent", "bound",
                 "ownLoss",
                 "inRowsPerSecond",
                 // The tests of plans and studies cover these.

@@ -18,6 +18,7 @@ func propertiesWithoutValue(_ value: Any) -> [String] {
             objective: 0.625, gradientNormSquared: 2, consensusDistance: 4)
         point.bytesSent = 1_000
         point.rmse = 8
+        point.prefersAUC = true
         point.figures = ["perplexity": 16]
         (point.sampledRows, point.pricedBytesSent) = (32, 64)
         #expect(propertiesWithoutValue(point) == [])

@@ -37,6 +37,9 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
     public var figures: [String: Double]?
     /// The size of the sample from which the metrics on the training rows were estimated; nil if all rows were used.
     public var sampledRows: Int?
+    /// Set in a run's first point if one of two classes has over two thirds of the training rows. The accuracy then says
+    /// little, so tables show the AUC instead.
+    package var prefersAUC: Bool?
 
     package init(
         epoch: Double, updates: UInt64, seconds: Double, loss: Double, accuracy: Double?, auc: Double?, r2: Double?,
@@ -77,6 +80,7 @@ extension TrainingPoint {
         try container.encodeIfPresent(figures, forKey: .figures)
         try container.encodeIfPresent(rmse, forKey: .rmse)
         try container.encodeIfPresent(sampledRows, forKey: .sampledRows)
+        try container.encodeIfPresent(prefersAUC, forKey: .prefersAUC)
     }
 }
 

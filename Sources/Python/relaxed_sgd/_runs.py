@@ -318,13 +318,15 @@ class Runs(Sequence[Run]):
 
         Args:
             *columns: Figures of the kept models, named as for `plot`. Default: the loss, the
-                accuracy, all metrics, seconds and bytes.
+                accuracy or the AUC, all metrics, seconds and bytes.
         """
         records = [run.record for run in self._runs]
         for column in columns:
             _comparison.check(records, column, "columns")
         has_classes = any(r._kept_point().get("accuracy") is not None for r in self)
-        usual = ["loss", *["accuracy"] * has_classes, *_comparison.metrics(records)]
+        prefers_auc = any(record["points"][0].get("prefersAUC") for record in records)
+        score = "auc" if prefers_auc else "accuracy"
+        usual = ["loss", *[score] * has_classes, *_comparison.metrics(records)]
         is_priced = any("pricedBytesSent" in run._kept_point() for run in self)
         costs = ["seconds", "bytes", *["priced_bytes"] * is_priced]
         return _comparison.table(records, columns or [*usual, *costs])

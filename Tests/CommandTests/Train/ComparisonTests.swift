@@ -11,6 +11,15 @@ import Testing
         try workspace.write("data", sampleRows(64))
     }
 
+    @Test(arguments: [(2, "accuracy"), (4, "AUC")])
+    func `a table has the AUC instead of the accuracy if one class dominates`(period: Int, score: String) throws {
+        try workspace.write("rows", (0..<200).map { $0.isMultiple(of: period) ? "1 1:1\n" : "-1 2:1\n" }.joined())
+        for algorithms in ["sgd", "sgd,gd"] {
+            let output = try workspace.relaxed("train rows --algorithm \(algorithms) --step-size 0.1").output
+            #expect(output.contains(score) && output.contains("accuracy") == (period == 2), "\(output)")
+        }
+    }
+
     @Test func `model-aggregation stays uncompressed next to an algorithm that compresses`() throws {
         func codecs(_ algorithms: String) throws -> Int {
             let outcome = try workspace.relaxed("\(train) --algorithm \(algorithms) --codec sign --json -")

@@ -15,7 +15,7 @@ import Testing
         func evaluate(_ figures: EvaluationFigures, _ ofKept: Bool) throws(InputError) -> ModelFigures {
             ModelFigures(train: Evaluation(loss: 1), penalty: 0, gradientNormSquared: 1)
         }
-        var state = try TrainingState(options: options, hasHeldOutRows: false, evaluate)
+        var state = try TrainingState(options: options, hasHeldOutRows: false, minorityShare: { nil }, evaluate)
         var checks = 0
         func isModelFinite() -> Bool {
             checks += 1

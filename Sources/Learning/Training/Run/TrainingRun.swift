@@ -136,7 +136,8 @@ public final class TrainingRun {
         plan.announceBeginning()
         runner.keep()
         var state = try TrainingState(
-            options: options, hasHeldOutRows: plan.run.problem.summary.test != nil, evaluated)
+            options: options, hasHeldOutRows: plan.run.problem.summary.test != nil,
+            minorityShare: { (plan.run.problem as? any SampledProblem)?.minorityShare }, evaluated)
         state.showsProbes = plan.run.showsProbes
         do {
             return try run(&state, progress)

@@ -56,14 +56,20 @@ struct TrainingState {
     /// Completed segments.
     private var segments = 0
 
-    /// Evaluates the initial model, which is the first one to be kept.
-    init(options: TrainingOptions, hasHeldOutRows: Bool, _ evaluate: Evaluate) throws(InputError) {
+    /// Evaluates the initial model, which is the first one to be kept. `minorityShare` is the share of the rows outside
+    /// the most frequent class.
+    init(options: TrainingOptions, hasHeldOutRows: Bool, minorityShare: () -> Double?, _ evaluate: Evaluate)
+        throws(InputError)
+    {
         self.options = options
         self.hasHeldOutRows = hasHeldOutRows
         points = []
         let figures = try timed(wantedFigures(isEnd: true), ofKept: false, evaluate)
         valueAtStart = lossPlusPenalty(figures)
         points.append(point(figures))
+        if points[0].auc != nil, options.targetAccuracy == nil, minorityShare() ?? 1 < 1 / 3 {
+            points[0].prefersAUC = true
+        }
         if options.targetAccuracy != nil && points[0].accuracy == nil {
             throw InputError(at: Setting("target-accuracy"), "needs a model that predicts classes")
         }

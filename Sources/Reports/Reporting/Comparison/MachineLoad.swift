@@ -19,12 +19,15 @@ package struct MachineLoad: Sendable {
 
     package var isBusy: Bool { mean >= Self.limits.ofAllCores || worst >= Self.limits.ofOneWorker }
 
+    /// The words with which every `finding` begins.
+    static let lead = "other programs took"
+
     /// What other programs did; nil if the machine was idle.
     package var finding: String? {
         guard isBusy else { return nil }
         return mean >= Self.limits.ofAllCores
-            ? "other programs took \(Quantity.percent(mean)) of the cores' time"
-            : "other programs took \(Quantity.percent(worst)) of one core's time"
+            ? "\(Self.lead) \(Quantity.percent(mean)) of the cores' time"
+            : "\(Self.lead) \(Quantity.percent(worst)) of one core's time"
     }
 
     init(mean: Double, worst: Double) {

@@ -24,10 +24,11 @@ extension ReportFigures {
         let needsCommonTarget = groups.count > 1 && !hasStudyTarget
         withTarget.targetLoss = targetLoss ?? (needsCommonTarget ? commonLoss : nil)
         let layout = PageLayout(withTarget)
-        // Two figures fill a row of the page.
-        for figures in layout.answers.prefix(2) { page += try Self.section(figures) }
-        page += studySection() + stalenessFindings
-        for figures in layout.answers.dropFirst(2) { page += try Self.section(figures) }
+        // Two figures fill a row of the page, and so does one with several panels.
+        let firstRow = layout.answers.first?.first?.hasSeparatePanels == true ? 1 : 2
+        for figures in layout.answers.prefix(firstRow) { page += try Self.section(figures) }
+        page += stalenessFindings + studySection()
+        for figures in layout.answers.dropFirst(firstRow) { page += try Self.section(figures) }
         page += runsSection(targetLoss: targetLoss)
         for figures in layout.details { page += try Self.section(figures) }
         for (title, timeline, isRing) in timelines {
@@ -84,10 +85,13 @@ extension ReportFigures {
         let ofRecords = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, file in
             (record.content.warnings ?? []).map { (records.count > 1 ? file + ": " : "") + $0 }
         }
-        // A survey compares each algorithm only with itself.
-        let isSurvey = records.allSatisfy { $0.content.survey != nil }
+        // A survey compares each algorithm only with itself, and a study tunes its step sizes.
         let trained = groups.map { $0.runs[0] }.filter { !$0.isOfLog }
-        return ofRecords + (isSurvey ? [] : RunWarnings.unfairDefaults(of: trained)) + ofRuns
+        let isFair = records.allSatisfy { $0.content.survey != nil } || groups.flatMap(\.runs).areOfStudy
+        let all = ofRecords + (isFair ? [] : RunWarnings.unfairDefaults(of: trained)) + ofRuns
+        // A busy machine disturbs all parts of a record alike.
+        let onLoad = all.first { $0.contains(MachineLoad.lead) }
+        return all.filter { records.count > 1 || $0 == onLoad || !$0.contains(MachineLoad.lead) }
     }
 
     var warningList: String {
@@ -176,7 +180,8 @@ extension ReportFigures {
             .warnings { margin: 0; padding: 0.4rem 0.8rem 0.4rem 1.6rem; border-left: 4px solid #d55e00;
               background: #d55e0020; overflow-wrap: anywhere }
             .notes { margin: 0; padding-left: 1.6rem; overflow-wrap: anywhere }
-            .findings { margin: 0; padding-left: 1.5rem; font-size: 1.05rem } .findings li { margin: 0.2rem 0 }
+            .findings table { font-size: 1rem } .findings td:first-child { font-weight: 600; min-width: 15rem }
+            .findings td, .findings th { text-align: left; white-space: normal; vertical-align: top }
             .rest { min-width: 0 } .rest > summary { cursor: pointer; font-weight: 600; margin-bottom: 0.5rem }
             .panels { display: flex; flex-wrap: wrap; gap: 0 32px }
             h1 { margin: 0; overflow-wrap: anywhere } h2 { overflow-wrap: anywhere; font-size: 1.05rem; margin: 0.5rem 0 }

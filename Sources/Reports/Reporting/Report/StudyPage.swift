@@ -19,11 +19,17 @@ extension ReportFigures {
 
     /// The answer of `relaxed staleness`, and what its words mean; empty for other records.
     var stalenessFindings: String {
-        let onUnusualWorkers = verb == "staleness" ? TauTable(studiedConfigs).onUnusualWorkers : []
-        let findings = records.map { StalenessFindings($0.runs) }
-        let sentences = onUnusualWorkers + findings.flatMap { $0.answer + $0.explanations }
-        let items = sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined()
-        return sentences.isEmpty ? "" : "<ul class=\"findings\">\(items)</ul>\n" + Self.wordsOfStudy
+        let tau = TauTable(verb == "staleness" ? studiedConfigs : [])
+        let onTau = tau.atLargestN.map { $0 + "." } + tau.onUnusualWorkers
+        let ofTau = Finding("How stale is a gradient?", text: onTau.joined(separator: " "), figures: [])
+        let findings = (onTau.isEmpty ? [] : [ofTau]) + records.flatMap { StalenessFindings($0.runs).byQuestion }
+        return findings.isEmpty ? "" : Self.answerSection(findings) + Self.wordsOfStudy
+    }
+
+    /// A table with a question and its answer on each line.
+    static func answerSection(_ findings: [Finding]) -> String {
+        "<section class=\"findings\">" + HTML.table(["question", "answer"], findings.map { [$0.question, $0.text] })
+            + "</section>\n"
     }
 
     /// The paragraph that explains the terms of a study.

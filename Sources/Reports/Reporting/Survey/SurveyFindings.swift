@@ -5,10 +5,12 @@ import Platform
 
 /// One finding of a survey: a few sentences, and the figures that show it.
 struct Finding {
+    let question: String
     let text: String
     let figures: [Figure]
 
-    init(text: String, figures: [Figure?]) {
+    init(_ question: String, text: String, figures: [Figure?]) {
+        self.question = question
         self.text = text
         self.figures = figures.compactMap(\.self).filter { !$0.isEmpty }
     }
@@ -46,16 +48,11 @@ extension ReportFigures {
         let omissions = isQuick ? [onBudget] : RaceVerdict.omissions(in: configs)
         let sentences = [Self.onMeanTau(configs)].compactMap(\.self) + answer + omissions
         let text = "For a small neural network on the same flights: " + sentences.joined(separator: " ")
-        return Finding(text: text, figures: networkFigures)
+        return Finding("And for a neural network?", text: text, figures: networkFigures)
     }
 
     /// The findings on the time to the target, on the excess loss, and on where the workers' time goes.
-    private var answers: [Finding?] {
-        let findings = StalenessFindings(groups.flatMap(\.runs))
-        let onExcessLosses = findings.answer.filter { !findings.onRaces.contains($0) }
-        return [findings.onRaces, onExcessLosses, findings.explanations].filter { !$0.isEmpty }
-            .map { Finding(text: $0.joined(separator: " "), figures: []) }
-    }
+    private var answers: [Finding?] { StalenessFindings(groups.flatMap(\.runs)).byQuestion }
 
     /// The configuration of an algorithm with the most workers.
     private static func largest(_ algorithm: String, among configs: [StudiedConfig]) -> StudiedConfig? {
@@ -79,7 +76,8 @@ extension ReportFigures {
     private func meanStaleness(_ configs: [StudiedConfig]) -> Finding? {
         let studied = only { !$0.isDefaultTraining }
         return Self.onMeanTau(configs).map {
-            Finding(text: $0, figures: [studied.stalenessHistogram, studied.stalenessByWorkers])
+            Finding(
+                "How stale is a gradient?", text: $0, figures: [studied.stalenessHistogram, studied.stalenessByWorkers])
         }
     }
 
@@ -105,7 +103,7 @@ extension ReportFigures {
                 ? "Use \(config.workers) workers for \(name): they \(speed) as one, and reach its loss."
                 : "Use 1 worker for \(name), on these data: at best, \(config.workers) workers \(speed)."
         }
-        return Finding(text: sentence + (fastestRun(configs) ?? ""), figures: [speedUp])
+        return Finding("How many workers?", text: sentence + (fastestRun(configs) ?? ""), figures: [speedUp])
     }
 
     private func fastestRun(_ configs: [StudiedConfig]) -> String? {
@@ -124,6 +122,7 @@ extension ReportFigures {
             .flatMap { $0 == "?" ? nil : " Other workers overwrite \($0) of its writes." }
         let shown = only { !$0.isDefaultTraining && $0.settings.workers == hogwild.workers }
         return Finding(
+            "How wide is the spread of tau?",
             text:
                 "The tau of hogwild has a median of \(taus[0]), a 99th percentile of \(taus[1]) and a maximum of \(taus[2])."
                 + (lost ?? ""), figures: [shown.stalenessTail])
@@ -146,6 +145,7 @@ extension ReportFigures {
         var figure = benches.first { $0.name == "bench-time" }
         figure?.title = "Time of an AllReduce against size"
         return Finding(
+            "Which AllReduce?",
             text: "The fastest AllReduce of \(rows[0].workers ?? 0) workers is \(parts.listed("and")).",
             figures: [figure])
     }
@@ -155,6 +155,7 @@ extension ReportFigures {
         if rows.isEmpty { return nil }
         let parts = rows.map { "\(Quantity.number($0.gigabitsPerSecond, digits: 3)) for \($0.codec)" }
         return Finding(
+            "When does a codec pay?",
             text: "A codec saves time on links slower than this, in Gbit/s: \(parts.joined(separator: ", ")).",
             figures: [breakEven])
     }
@@ -166,8 +167,20 @@ extension ReportFigures {
         let parts = latency.byDistance.map { "\(Quantity.seconds($0.p50Seconds)) \($0.distance.text)" }
         // With only two CPUs the matrix has a single value, so it gets no figure.
         return Finding(
-            text: "A cache line passes from core to core in \(parts.listed("and")).",
+            "How far apart are the cores?", text: "A cache line passes from core to core in \(parts.listed("and")).",
             figures: latency.cpus.count > 2 ? [latencies.first] : [])
+    }
+}
+
+extension StalenessFindings {
+    /// The answers of a study, without figures.
+    var byQuestion: [Finding] {
+        [
+            ("Do more workers arrive sooner?", onRaces),
+            ("What does staleness cost?", answer.filter { !onRaces.contains($0) }),
+            ("Where does the time go?", explanations),
+        ]
+        .filter { !$0.1.isEmpty }.map { Finding($0, text: $1.joined(separator: " "), figures: []) }
     }
 }
 

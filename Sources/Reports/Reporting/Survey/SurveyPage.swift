@@ -41,7 +41,8 @@ extension ReportFigures {
             // The page must not name the user's files.
             let inPage = lack + "relaxed report survey.html --out figures.html"
             let body =
-                surveyAnswers + "<p>\(HTML.escaped(inPage))</p>\n" + mainTables + surveyTables(targetLoss: nil)
+                surveyOpening + "<p>\(HTML.escaped(inPage))</p>\n" + surveyAnswers + mainTables
+                + surveyTables(targetLoss: nil)
                 + origin + surveyEnding
             return (Self.document(title: surveyTitle, theme: nil, body), lack + command)
         }
@@ -49,11 +50,11 @@ extension ReportFigures {
 
     var surveyTitle: String { "Survey of " + (records[0].content.machine?.processor ?? "a machine") }
 
-    private var surveyAnswers: String {
-        let lines = findings.map { "<li>\(HTML.escaped($0.text))</li>\n" }.joined()
-        return "<p>" + surveyHead.map(HTML.escaped).joined(separator: "<br>") + "</p>\n" + warningList
-            + "<ol class=\"findings\">\n\(lines)</ol>\n" + (groups.isEmpty ? "" : Self.wordsOfStudy)
+    private var surveyOpening: String {
+        "<p>" + surveyHead.map(HTML.escaped).joined(separator: "<br>") + "</p>\n" + warningList
     }
+
+    private var surveyAnswers: String { Self.answerSection(findings) + (groups.isEmpty ? "" : Self.wordsOfStudy) }
 
     private static let ofNetwork = ", for the neural network"
 
@@ -72,16 +73,12 @@ extension ReportFigures {
         return "<p>\(sentences.joined(separator: " "))</p>\n" + EmbeddedRecord.element(records[0].source)
     }
 
-    /// The body of the page: the findings with their figures, then everything else in collapsed sections.
+    /// The body of the page: the figures of tau, the findings with their figures, then everything else in collapsed
+    /// sections.
     func surveyBody(targetLoss: Double?) throws -> String {
         let findings = findings
-        var body = surveyAnswers
-        for (index, finding) in findings.enumerated() {
-            for figure in finding.figures {
-                let title = "\(HTML.escaped(figure.title)) (finding \(index + 1))"
-                body += "<section><h2>\(title)</h2>\(try Self.element(figure))</section>\n"
-            }
-        }
+        let sections = try findings.map { try $0.figures.map { try Self.section([$0]) }.joined() }
+        let body = surveyOpening + sections.prefix(1).joined() + surveyAnswers + sections.dropFirst().joined()
         let shown = Set(findings.flatMap(\.figures).map(\.name))
         let most = groups.map(\.workers).max()
         let largest = only { $0.settings.workers == most }

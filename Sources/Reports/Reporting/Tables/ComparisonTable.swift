@@ -30,7 +30,7 @@ extension RowTable where Row == RunRecord {
         let isLongShared = isLong && !isExchange
         let isLongExchange = isLong && isExchange
         let hasTarget = first.hasTarget
-        let isClassification = first.points[0].accuracy != nil
+        let showsAccuracy = RunColumn.score(of: first)?.key == RunColumn.accuracy.key
         let hasNativeClock = (first.exchange?.clock ?? "native") == "native"
         let quality = QualityFields(first.points[0], hasTest: first.test != nil)
         var fields: [Field] = []
@@ -67,7 +67,7 @@ extension RowTable where Row == RunRecord {
         // `kept` is the evaluation of the model that the run kept as its result.
         add(quality.trainLoss.of(\.kept), if: isLongShared && first.test != nil)
         if let score = RunColumn.score(of: first) { add(score.field(for: first, width: 7)) }
-        add(quality.auc.of(\.kept), if: isLongShared && isClassification)
+        add(QualityFields.auc.of(\.kept), if: isLongShared && showsAccuracy)
         add(
             .number("varsigma^2", width: 10) { Self.text($0.partition?.varsigmaSquaredAtKept) },
             if: isExchange && first.partition != nil)

@@ -21,8 +21,7 @@ extension RowTable where Row == TrainingPoint {
             .number("seconds") { Quantity.fixed($0.seconds, decimals: 3) }, quality.loss,
         ]
         if hasTest && hasTrainLoss { fields.append(quality.trainLoss) }
-        if start.hasScore { fields.append(quality.accuracy) }
-        if start.auc != nil { fields.append(quality.auc) }
+        fields += quality.scores
         if hasGradientNorm { fields.append(.number("gradient norm^2") { Self.text($0.gradientNormSquared) }) }
         if start.consensusDistance != nil {
             fields.append(.number("consensus", width: 9) { Self.text($0.consensusDistance) })
@@ -33,11 +32,6 @@ extension RowTable where Row == TrainingPoint {
     private static func text(_ value: Double?) -> String { value.map { Quantity.number($0, digits: 3) } ?? "-" }
 }
 
-extension TrainingPoint {
-    /// Whether there is an accuracy or an R2. A model in C or Python may have neither.
-    var hasScore: Bool { accuracy != nil || r2 != nil }
-}
-
 /// The columns that show how good a model is.
 struct QualityFields {
     /// The prefix of a loss that was estimated from a sample of the rows.
@@ -45,11 +39,11 @@ struct QualityFields {
 
     let loss: EvaluationTable.Field
     let trainLoss: EvaluationTable.Field
-    /// Accuracy, or R2 for regression.
-    let accuracy: EvaluationTable.Field
-    let auc = EvaluationTable.Field.number("AUC", width: 7) { TrainingTables.text($0.auc) }
+    /// The accuracy and the AUC, or R2 for regression. A model in C or Python may have none.
+    let scores: [EvaluationTable.Field]
+    static var auc: EvaluationTable.Field { .number("AUC", width: 7) { TrainingTables.text($0.auc) } }
 
-    /// `point` is any evaluation of the run.
+    /// `point` is the first evaluation of the run.
     init(_ point: TrainingPoint, hasTest: Bool) {
         let text = Self.lossText(point)
         let name = point.rmse != nil ? "RMSE" : "loss"
@@ -60,10 +54,10 @@ struct QualityFields {
             (hasTest ? "" : mark($0)) + text($0.loss)
         }
         trainLoss = .number("train " + name) { mark($0) + text($0.trainLoss) }
-        accuracy =
-            point.accuracy != nil
-            ? .number("accuracy", width: 7) { TrainingTables.text($0.accuracy) }
-            : .number("R2", width: 7) { TrainingTables.text($0.r2) }
+        let accuracy = EvaluationTable.Field.number("accuracy", width: 7) { TrainingTables.text($0.accuracy) }
+        let r2 = EvaluationTable.Field.number("R2", width: 7) { TrainingTables.text($0.r2) }
+        let first = point.accuracy != nil ? accuracy : point.r2 != nil ? r2 : nil
+        scores = [point.prefersAUC == true ? nil : first, point.auc == nil ? nil : Self.auc].compactMap(\.self)
     }
 
     /// Returns the formatter for the mean loss. For ratings it shows the RMSE, as other tools do; the mean squared

@@ -31,7 +31,8 @@ struct RunColumn: Sendable {
     var specialCell: @Sendable ([RunRecord]) -> String? = { _ in nil }
 
     static let all: [RunColumn] = [
-        secondsPerIteration, bytesPerIteration, updatesPerSecond, seconds, secondsToTarget, loss, rmse, accuracy, r2,
+        secondsPerIteration, bytesPerIteration, updatesPerSecond, seconds, secondsToTarget, loss, rmse, accuracy, auc,
+        r2,
         meanStaleness, maxStaleness, meanMergeDelay, pricedBytes,
     ]
 
@@ -68,6 +69,7 @@ struct RunColumn: Sendable {
     static let loss = result("loss", "loss", dropPriority: 0) { $0.loss }
     static let rmse = result("rmse", "RMSE", dropPriority: 0) { $0.rmse }
     static let accuracy = result("accuracy", "accuracy", dropPriority: 3) { $0.accuracy }
+    static let auc = result("auc", "AUC", dropPriority: 3) { $0.auc }
     static let r2 = result("r2", "R2", dropPriority: 3) { $0.r2 }
     static let meanStaleness = RunColumn(
         key: "meanStaleness", header: "mean tau", dropPriority: 4,
@@ -105,8 +107,9 @@ extension RunColumn {
     /// The column that tables show as the loss of `run`. For ratings it is the RMSE, as in other tools.
     static func loss(of run: RunRecord) -> RunColumn { run.points[0].rmse == nil ? loss : rmse }
 
-    /// The accuracy, or R2 for regression; nil if `run` has neither.
+    /// The accuracy, the AUC if one class dominates, or R2 for regression; nil if `run` has none.
     static func score(of run: RunRecord) -> RunColumn? {
+        if run.points[0].prefersAUC == true { return auc }
         if run.points[0].accuracy != nil { return accuracy }
         return run.points[0].r2 != nil ? r2 : nil
     }
@@ -114,7 +117,7 @@ extension RunColumn {
     /// The columns for runs like `run`. Of the alternative losses and scores, only those that apply to it are included.
     static func all(for run: RunRecord) -> [RunColumn] {
         let chosen = [loss(of: run).key, score(of: run)?.key]
-        let unused = [loss, rmse, accuracy, r2].map(\.key).filter { !chosen.contains($0) }
+        let unused = [loss, rmse, accuracy, auc, r2].map(\.key).filter { !chosen.contains($0) }
         return all.filter { !unused.contains($0.key) }
     }
 

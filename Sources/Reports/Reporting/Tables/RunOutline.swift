@@ -38,10 +38,8 @@ struct RunOutline {
     /// The quality of the model that was kept.
     private var result: String {
         let kept = record.kept
-        let quality = QualityFields(kept, hasTest: record.test != nil)
-        var fields = [quality.loss]
-        if kept.hasScore { fields.append(quality.accuracy) }
-        if kept.auc != nil { fields.append(quality.auc) }
+        let quality = QualityFields(record.points[0], hasTest: record.test != nil)
+        let fields = [quality.loss] + quality.scores
         let values = fields.map { "\($0.column.header) \($0.cell(kept))" }.joined(separator: ", ")
         var line = record.test == nil ? "\(values) on the training rows" : values
         if record.keptPoint < record.points.count - 1 {
