@@ -17,7 +17,7 @@ package final class FileSection: OptionSection {
 
     package let gradientOut = file(
         .gradientOut,
-        "Write the gradient of one worker's minibatch at the final model. A .npz or .safetensors file has a tensor for each layer, and a .npy file one vector. Any other, such as .f32, has only a little-endian float32 for each parameter.",
+        "Write the gradient of one worker's minibatch at the final model. If the run takes single rows by default, the minibatch has 64. A .npz or .safetensors file has a tensor for each layer, and a .npy file one vector. Any other, such as .f32, has only a little-endian float32 for each parameter.",
         [.train], OptionTraits(rare: true))
 
     package let updateLog = file(

@@ -75,7 +75,7 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
 
     package init() {}
 
-    public var description: String { notesText + findings + Self.text(of: warnings) }
+    public var description: String { notesText + findings + Self.text(ofWarnings: warnings) }
 
     private var notesText: String { Self.text(of: notes.map { Note($0).description }) }
 
@@ -86,19 +86,21 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     }
 
     private func findings(within lines: Int) -> String? {
-        let others = notesText + Self.text(of: warnings)
-        func fits(_ text: String) -> Bool { (text + others).lineCount <= lines }
+        let remarks = notesText + Self.text(ofWarnings: warnings)
+        // On a small terminal, the beginning of a long text scrolls away. Several answers would fill it again.
+        let ending = lines > Terminal.smallHeight && answer.count == 1 ? Self.text(of: answer) : ""
+        func fits(_ text: String) -> Bool { (text + ending + remarks).lineCount <= lines }
         var remaining = Self.text(of: answer) + tables
-        if fits(remaining) { return remaining }
-        // A small screen must keep all answers, and a third of the rest.
-        let mostOmitted =
-            lines == Self.screenLines[0] ? extras.prefix { $0.noun != "answer" }.count * 2 / 3 : extras.count
+        if fits(remaining) { return remaining + ending }
+        // A small screen must keep all answers, and a third of the rest or three of them.
+        let others = extras.prefix { $0.noun != "answer" }.count
+        let mostOmitted = lines == Self.screenLines[0] ? max(others * 2 / 3, others - 3) : extras.count
         for (index, extra) in extras.prefix(mostOmitted).enumerated() {
             remaining.replace("\n" + extra.text, with: "\n", maxReplacements: 1)
             let omittedByNoun = extras[...index].map(\.noun).grouped(by: \.self)
             let missing = omittedByNoun.map { nouns in Quantity.plural(nouns.count, "more " + nouns[0]) }
             let short = remaining + "--details shows \(missing.listed("and"))\n"
-            if fits(short) { return short }
+            if fits(short) { return short + ending }
         }
         return nil
     }
@@ -107,6 +109,10 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     public func record() throws -> String {
         try JSONOutput.text(
             of: HeadedRecord(environment: RunEnvironment(seed: seed, isReproducible: isReproducible), body: body))
+    }
+
+    package static func text(ofWarnings lines: [String]) -> String {
+        text(of: lines.map { Note(warning: $0).description })
     }
 
     package static func text(of lines: [String]) -> String { lines.map { $0.printable.wrapped() + "\n" }.joined() }

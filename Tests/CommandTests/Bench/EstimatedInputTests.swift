@@ -39,6 +39,23 @@ struct EstimatedInputTests {
         #expect((0.6..<1.6).contains(promised / step), "\(promised) s for \(step) s")
     }
 
+    @Test func `a run on single rows saves the gradient of a usual minibatch`() throws {
+        try workspace.write("rows", (1...300).map { "\($0 % 2 * 2 - 1) \($0):1\n" }.joined())
+        let nonzeros = try ["", " --batch-size 1"].map { batch in
+            _ = try workspace.relaxed(
+                "train rows --algorithm hogwild --workers 1 --step-size 0.01 --no-intercept --gradient-out g.f32"
+                    + batch)
+            return try Array(workspace.bytes("g.f32")).enumerated().count { $0.offset % 4 == 3 && $0.element != 0 }
+        }
+        #expect((50...64).contains(nonzeros[0]) && nonzeros[1] == 1)
+    }
+
+    @Test func `without any input a codec that adds up gets the fastest AllReduce`() throws {
+        let outcome = try workspace.relaxed(
+            "bench collectives --codec bf16 -b 1M -e 1M --workers 16 --clock virtual --latency 20ms")
+        #expect(outcome.output.contains(/recursive-doubling bf16 +8\d\.\d ms/), "\(outcome.output)")
+    }
+
     @Test func `a sample of random numbers gives the error of all`() throws {
         let rows = try ["2M", "32M"].map { size in
             try bench("--input normal --workers 32 -b \(size) --algorithm multi-server --codec quantize:bits=4")

@@ -75,7 +75,8 @@ struct LawOfBenchmarksTests {
         }
         #expect(try steady(workspace.text("r.json")) == steady(result.record()))
         #expect(outcome.errors == result.notes.map { "note: \($0)\n" }.joined().withoutNoteOnNUMA)
-        #expect(result.warnings.count == 2 && outcome.output.hasSuffix(BenchmarkResult.text(of: result.warnings)))
+        #expect(
+            result.warnings.count == 2 && outcome.output.hasSuffix(BenchmarkResult.text(ofWarnings: result.warnings)))
         #expect(result.rows.count == 2 && result.isComplete)
     }
 

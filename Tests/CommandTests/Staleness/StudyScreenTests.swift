@@ -162,7 +162,7 @@ import Testing
             runs[index].train.name = "/data/flights-late.train.libsvm.gz"
             runs[index].identity?[.hidden] = hidden
         }
-        #expect(answer(runs).contains("leave out --hidden none") == points)
+        #expect(answer(runs).contains("study the default network") == points)
     }
 
     @Test(arguments: [

@@ -77,7 +77,7 @@ import Testing
         }
         #expect(
             findings.map(\.text) == [
-                "With 192 workers, a gradient of hogwild on one shared model misses 125 ± 42 finished updates on average (tau). Writes that are still under way do not count. Under asgd, whose lock allows none, it misses 166 ± 55.",
+                "With 192 workers, a gradient of hogwild on one shared model misses 125 ± 42 finished updates on average (tau). Writes that are still in flight do not count. Under asgd, whose lock allows none, it misses 166 ± 55.",
                 "Use 64 workers for hogwild:layout=auto, the default of relaxed train: they train 12 ± 1 times as many rows per second as one, and reach its loss.",
                 "The tau of hogwild has a median of 96, a 99th percentile of 672 and a maximum of 1,056.",
                 prices.joined(separator: " "),

@@ -90,21 +90,30 @@ import Testing
         ]
         for (name, value) in expected {
             let figure = try report.figure(named: name + "-by-latency", at: "--figure")
-            #expect(figure.x.label == "latency (s)" && figure.curves.map(\.label) == ["asgd sign"])
+            #expect(figure.x.label == "latency (ms)" && figure.curves.map(\.label) == ["asgd sign"])
             #expect(
-                figure.curves[0].points.map(\.x) == [50e-6, 5e-3] && figure.curves[0].points[0].y == value, "\(name)")
+                figure.curves[0].points.map(\.x) == [50e-6, 5e-3].map { 1e3 * $0 }
+                    && figure.curves[0].points[0].y == value, "\(name)")
         }
+    }
+
+    @Test func `values whose workers took turns get a star`() throws {
+        var runs = [1, 2].map { run(delay: $0, step: "0.1", loss: 0.5) }
+        runs[1].staleness.takesTurns = true
+        let axis = try figures(runs).figure(named: "loss-by-law", at: "--figure").x
+        #expect(axis.ticNames == ["1", "2*"] && axis.label.hasSuffix("(*: too few cores)"))
     }
 
     @Test(
         arguments: [
             (["qsgd:bits=8", "qsgd:bits=2"], "a qsgd:bits=x", [2, 8]), (["10", "100", "110"], "a", [10, 100, 110]),
-            (["0.1/t", "0.2/t"], "a x/t", [0.1, 0.2]), (["5e-05 s", "5e-06 s"], "a (s)", [5e-6, 5e-5]),
+            (["0.1/t", "0.2/t"], "a x/t", [0.1, 0.2]), (["5e-05 s", "2e-06 s"], "a (us)", [2, 50]),
+            (["2 s", "0.5 s"], "a (s)", [0.5, 2]),
             (["ring", "torus"], "a", [0, 1]), (["0", "1e-6", "1e-3"], "a", [0, 1, 2]), (["1", "inf"], "a", [0, 1]),
         ] as [([String], String, [Double])])
     func `values that differ in one number have a numeric axis`(values: [String], label: String, places: [Double]) {
         let setting = SweptSetting("a", values: values)
-        #expect(setting.label == label && setting.axis.positions == places)
+        #expect(setting.label == label && setting.axis().positions == places)
     }
 
     @Test func `any two texts have a place on an axis`() {
@@ -112,7 +121,7 @@ import Testing
         let texts = pieces.flatMap { first in pieces.map { first + $0 } }.distinct
         for (index, first) in texts.enumerated() {
             for second in stride(from: index + 1, to: texts.count, by: 7).map({ texts[$0] }) {
-                #expect(SweptSetting("a", values: [first, second]).axis.positions.count(where: \.isFinite) == 2)
+                #expect(SweptSetting("a", values: [first, second]).axis().positions.count(where: \.isFinite) == 2)
             }
         }
     }

@@ -243,7 +243,11 @@ struct AdviceRecord: AdviceText, JSONRecord {
     private func advice(target: Double) -> String {
         let chosen = lines[advised]
         let loss = Quantity.number(target)
-        guard let seconds = chosen.predictedSeconds else { return "No candidate reaches a loss of \(loss)." }
+        guard let seconds = chosen.predictedSeconds else {
+            return lines.allSatisfy { $0.needed != nil }
+                ? "No candidate reaches a loss of \(loss)."
+                : "The search for a loss of \(loss) has not finished. Name fewer algorithms, or a higher \(Options.run.targetLoss)."
+        }
         let name = (chosen.isSynchronous ? "stay synchronous: " : "") + chosen.title
         var text = "Advice: \(name), a loss of \(loss) after \(Quantity.seconds(seconds))."
         if let forAdam { text += "\nBest \(AdamAdvice.lead): \(forAdam.title). \(AdamAdvice.reason)" }

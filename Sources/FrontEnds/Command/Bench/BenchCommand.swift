@@ -55,7 +55,7 @@ extension VerbCommand {
             "\($0): its time leaves out the call into your program and our copies, which take \(Quantity.percent($1)) of the whole"
         }
         let answer = BenchmarkResult.text(of: result.answer)
-        var text = result.findings + BenchmarkResult.text(of: overheadWarnings + result.warnings)
+        var text = result.findings + BenchmarkResult.text(ofWarnings: overheadWarnings + result.warnings)
         if output.isDetailed, text.lineCount > Terminal.smallHeight, !answer.isEmpty { text += "\n" + answer }
         tableOutput?.show(console.emphasizing(answer, in: text))
         // The result's notes begin with those of the plan, which are already printed.

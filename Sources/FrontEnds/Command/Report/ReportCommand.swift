@@ -20,7 +20,8 @@ struct ReportCommand: VerbCommand {
 
             Names of figures: MEASURE-AXIS, with loss, accuracy or gradient-norm, and epochs, iterations, seconds, \
             virtual-seconds or bytes. If runs differ in a setting: loss-by-NAME, and the heat map \
-            loss-by-NAME-and-NAME; also with accuracy, staleness or updates-per-second.
+            loss-by-NAME-and-NAME; also with accuracy, updates-per-second, staleness, p99-staleness, max-staleness, \
+            p99-overlap or max-overlap, and in a study with speed-up or rows-needed.
             """)
 
     @Argument(

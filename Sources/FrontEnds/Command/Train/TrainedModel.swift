@@ -36,8 +36,11 @@ struct TrainedModel {
             {
                 try ifGiven(names.gradientOut) {
                     let problem = rows.problem
+                    // Workers that exchange gradients never default to single rows, whose gradients are far sparser.
+                    let hasSingleRows = given.batchSize == nil && record.settings.batchSize == 1
+                    let batchSize = hasSingleRows ? GradientAggregation.facts.batchSize : record.settings.batchSize
                     let gradient = try problem.minibatchGradient(
-                        at: result.parameters, batchSize: min(problem.rowCount, record.settings.batchSize),
+                        at: result.parameters, batchSize: min(problem.rowCount, batchSize),
                         seed: record.settings.seed, rank: 0)
                     try GradientFile.write(
                         gradient, names: problem.parameterNames, shapes: problem.parameterShapes, to: $0, option: $1)

@@ -16,7 +16,7 @@ Row = dict[str, Any]
 COLUMNS = (
     *("algorithm", "workers", "speedUp", "loss", "pricePercent"),
     *("shorterStepsPercent", "rowOrderPercent", "stalenessCostPercent"),
-    *("meanTau", "p99Tau", "rowsNeeded", "sooner"),
+    *("meanTau", "p99Tau", "meanOverlap", "p99Overlap", "rowsNeeded", "sooner"),
 )
 
 

@@ -64,6 +64,9 @@ extension Figure {
 extension Figure.Curve {
     var isHistogram: Bool { !barWidths.isEmpty }
 
+    /// The opacity of a histogram's bars, and the width of their outline.
+    var barLook: (opacity: Double, width: Double) { isHollow ? (0, 1.6) : (0.22, 0.8) }
+
     fileprivate var peak: Double { points.map(\.y).max() ?? 0 }
     fileprivate var rightEnd: Double { zip(points, barWidths).map { $0.x + $1 / 2 }.max() ?? 0 }
 

@@ -170,15 +170,18 @@ extension Figure {
                 plots.append(
                     "$b\(index) using 1:2:3 with filledcurves fs transparent solid 0.2 noborder \(color) notitle")
             }
-            if curve.isHistogram {
-                script += "$o\(index) << EOD\n" + curve.outline.map { "\($0.x) \($0.y)\n" }.joined() + "EOD\n"
-                plots.append("$o\(index) with lines linewidth 0.8 \(dash) \(color) notitle")
-            }
-            let style = plotStyle(of: curve, pointCount: points.count, dash: dash, under: laterCurves)
             // A dashed line of one point is not visible.
             let isHidden = curve.isDashed && curve.style == .line && points.count == 1
-            let name = isHidden || named.contains(curve.label) ? "notitle" : "title \(Gnuplot.text(curve.label))"
+            var name = isHidden || named.contains(curve.label) ? "notitle" : "title \(Gnuplot.text(curve.label))"
             if !isHidden { named.insert(curve.label) }
+            if curve.isHistogram {
+                script += "$o\(index) << EOD\n" + curve.outline.map { "\($0.x) \($0.y)\n" }.joined() + "EOD\n"
+                // Hollow bars would leave their place in the key empty.
+                let outlineName = curve.isHollow ? name : "notitle"
+                plots.append("$o\(index) with lines linewidth \(curve.barLook.width) \(dash) \(color) \(outlineName)")
+                if curve.isHollow { name = "notitle" }
+            }
+            let style = plotStyle(of: curve, pointCount: points.count, dash: dash, under: laterCurves)
             plots.append("$d\(index) using 1:2\(curve.isHistogram ? ":3" : "") with \(style) \(color) \(name)")
         }
         return script + "plot " + (plots.isEmpty ? "NaN notitle" : plots.joined(separator: ", ")) + "\n"
@@ -186,7 +189,7 @@ extension Figure {
 
     /// How gnuplot draws `curve`. A line with few points gets a disc (point type 7) at each of them.
     private func plotStyle(of curve: Curve, pointCount: Int, dash: String, under later: ArraySlice<Curve>) -> String {
-        if curve.isHistogram { return "boxes fs transparent solid 0.22 noborder" }
+        if curve.isHistogram { return "boxes fs transparent solid \(curve.barLook.opacity) noborder" }
         let hasFewPoints = pointCount < 40
         return switch curve.style {
         case .line where curve.hasMarkers:

@@ -107,6 +107,8 @@ package struct Figure: Sendable {
         var panel: String?
         /// Facts on the curve for below the title of its panel, where a legend serves all panels.
         var note: String?
+        /// Whether a histogram has only an outline, so that it does not tint those behind it.
+        var isHollow = false
         /// If not empty, the curve is a histogram, and these are the widths of the bars at its points.
         var barWidths: [Double] = []
         /// The values of x at which a run diverged. Each is drawn as a cross at the top of the figure.

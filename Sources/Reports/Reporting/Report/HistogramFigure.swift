@@ -99,6 +99,7 @@ extension ReportFigures {
                         drawn.append(
                             own.bars(
                                 label, own.shares(of: overlap), CurveLook(color: Figure.Curve.grey, dash: look.dash)))
+                        drawn[1].isHollow = true
                     }
                     for index in drawn.indices {
                         drawn[index].panel = heading
@@ -118,7 +119,7 @@ extension ReportFigures {
             }
         }
         let hasOverlap = entries.contains { $0.run.staleness.overlap != nil }
-        let onOverlap = hasOverlap ? " Grey: the overlap, which also counts the writes in flight." : ""
+        let onOverlap = hasOverlap ? " Grey outline: the overlap, which also counts the writes in flight." : ""
         let hasWideBins = curves.contains { $0.barWidths.contains { $0 > 1 } }
         var figure = Figure(
             withLaws ? "staleness-laws" : "staleness-histogram", title: "Distribution of tau",

@@ -99,6 +99,12 @@ package struct ReportFigures: Sendable {
             throw InputError(
                 at: option, found: "records without figures", expected: "records of relaxed train, staleness or bench")
         }
+        if verb == "staleness",
+            swept.contains(where: { ["speed-up-by-\($0.name)", "rows-needed-by-\($0.name)"].contains(name) })
+        {
+            throw InputError(
+                at: "\(option) \(name)", "needs times to the target; give the study a larger --budget, and no --quick")
+        }
         throw InputError(at: option, unknown: name, expected: all.map(\.name) + timelineNames)
     }
 

@@ -129,7 +129,8 @@ extension ReportFigures {
     private func position(of group: RunGroup) -> [Int] { swept.map { $0.index(of: group) ?? -1 } }
 
     private func figure(_ result: SweepResult, by setting: SweptSetting) -> Figure {
-        let (x, positions) = setting.axis
+        let crowded = finished.filter { $0.runs.contains(where: \.workersTookTurns) }.compactMap(setting.index)
+        let (x, positions) = setting.axis(marking: Set(crowded))
         let label = result.name == "updates-per-second" ? result.label + batchSizes : result.label
         var table = CSVRow.text(["series", setting.name] + SweepResult.columns)
         let allSeries = finished.filter { setting.index(of: $0) != nil }.series(without: [setting.name])

@@ -28,9 +28,12 @@ struct SweptSetting {
         let parsed = values.compactMap { Double($0.dropFirst(prefix.count).dropLast(suffix.count)) }.filter(\.isFinite)
         if parsed.count == values.count {
             let sorted = zip(parsed, values).sorted { $0 < $1 }
-            numbers = sorted.map(\.0)
+            // Short times are drawn in milliseconds or microseconds.
+            let units = suffix == " s" ? [(name: " us", factor: 1e6), (name: " ms", factor: 1e3)] : []
+            let unit = units.first { $0.factor * sorted[sorted.count - 1].0 < 1_000 } ?? (suffix, 1)
+            numbers = sorted.map { $0.0 * unit.factor }
             self.values = sorted.map(\.1)
-            label = Self.axisLabel(of: name, prefix: prefix, suffix: suffix)
+            label = Self.axisLabel(of: name, prefix: prefix, suffix: unit.name)
         } else {
             numbers = nil
             self.values = values
@@ -67,8 +70,10 @@ struct SweptSetting {
     /// The labels of the values on an axis.
     var ticNames: [String] { numbers?.map { Quantity.shortest($0, digits: 3) } ?? values }
 
-    /// An axis for the values, and the position of each value on it.
-    var axis: (axis: Figure.Axis, positions: [Double]) {
+    /// An axis for the values, and the position of each value on it. The values with the indices in `crowded` get a
+    /// star, because their runs had more workers than cores.
+    func axis(marking crowded: Set<Int> = []) -> (axis: Figure.Axis, positions: [Double]) {
+        let label = label + (crowded.isEmpty ? "" : " (*: too few cores)")
         var axis = Figure.Axis(label)
         var positions = values.indices.map(Double.init)
         if let numbers, let leastPositive = numbers.first(where: { $0 > 0 }), let most = numbers.last {
@@ -84,7 +89,7 @@ struct SweptSetting {
         let isToScale = positions == numbers
         if values.count <= 12 || !isToScale {
             axis.tics = positions
-            axis.ticNames = ticNames
+            axis.ticNames = ticNames.enumerated().map { $1 + (crowded.contains($0) ? "*" : "") }
         }
         return (axis, positions)
     }

@@ -53,7 +53,7 @@ extension ReportFigures {
     /// A curve with a band for each combination of the other settings. The vertical axis ends at `highest` percent.
     /// If `setting` is nil, the figure is empty.
     private func figure(_ name: String, _ measure: LossMeasure, by setting: SweptSetting?, highest: Double) -> Figure {
-        let (x, positions) = setting?.axis ?? (Figure.Axis("step size"), [])
+        let (x, positions) = setting?.axis() ?? (Figure.Axis("step size"), [])
         let key = setting?.name ?? Setting.stepSize.name
         let measured = groups.filter { group in
             setting?.index(of: group) != nil && group.runs.flatMap(\.repeats).contains(where: measure.isMeasured)

@@ -194,7 +194,7 @@ struct RaceVerdict {
         let inPlace = Standing.all(of: configs).filter(\.config.writesInPlace)
         guard isLinearFlights, inPlace.first?.outcome == .later else { return nil }
         return "This linear model is the worst case for sharing: its updates are tiny, and write the same weights. "
-            + "To see workers pay, study the default network: leave out \(Setting.hidden) none."
+            + "To see workers pay, study the default network: relaxed staleness."
     }
 }
 

@@ -69,7 +69,7 @@ extension ReportFigures {
         }
         return
             "With \(hogwild.workers) workers, a gradient of hogwild on one shared model misses \(tau) finished updates on average (tau)."
-            + " Writes that are still under way do not count."
+            + " Writes that are still in flight do not count."
             + (asgd.map { " Under asgd, whose lock allows none, it misses \($0)." } ?? "")
     }
 

@@ -23,10 +23,14 @@ struct ExchangeContestants {
         let asksOnlyForTimes = !request.collectives.isEmpty && !request.asksForChoice
         var all = requested.contains(where: \.isCompressedAllReduce) && !asksOnlyForTimes ? try baselines() : []
         for collective in requested {
-            if request.asksForChoice, case .compressed(_, let codec) = collective,
+            // Training chooses the AllReduce of a codec whose messages add up, so any benchmark does, too.
+            if case .compressed(_, let codec) = collective,
+                request.asksForChoice || (codec.isSummable && request.clock.isModel),
                 request.collectives.isEmpty || !request.names(codec)
             {
-                all += try routes(of: codec) ?? [collective]
+                for count in [counts[0], counts[counts.count - 1]].distinct {
+                    all += try routes(of: codec, count: count) ?? [collective]
+                }
             } else {
                 all += collective.contestants(workers: workers, seed: request.seed ?? 1)
             }
@@ -73,12 +77,11 @@ struct ExchangeContestants {
 
     /// The fastest exchanges with a codec; nil if it keeps its usual one. An exchange that compresses more often has a
     /// larger error. So slower ones with fewer stages stay, too, if they can beat the plain AllReduce.
-    private func routes(of codec: CodecConfiguration) throws(InputError) -> [SweptCollective]? {
+    private func routes(of codec: CodecConfiguration, count: Int) throws(InputError) -> [SweptCollective]? {
         // Without prices: no AllReduce sends fewer bytes, and only recursive doubling has fewer steps.
         guard request.clock.isModel else {
             return codec.isSummable ? [.compressed(.summed(.halvingDoubling), codec)] : nil
         }
-        let count = counts[counts.count - 1]
         // A time that is yet to be measured lies somewhere between these two.
         let floatsPerMegabyte = 250_000
         let given = request.codecTime?.seconds(floats: floatsPerMegabyte)

@@ -64,7 +64,8 @@ struct PaperKey {
         let dash = "dashtype \(curve.dashes + 1)"
         if curve.isHistogram {
             return "set object rectangle from \(sheet.place(x + 6, y + 4)) to \(sheet.place(end, y - 4)) "
-                + "fillcolor \(color) fillstyle transparent solid 0.22 border \(color) linewidth 0.8 \(dash)\n"
+                + "fillcolor \(color) fillstyle transparent solid \(curve.barLook.opacity) "
+                + "border \(color) linewidth \(curve.barLook.width) \(dash)\n"
         }
         // In SVG, gnuplot joins lines of one colour and width into a path that has the dashes of the first.
         // So each dash pattern gets a slightly different width.

@@ -187,7 +187,7 @@ struct CollectiveOutline {
     private func spread(_ rows: [CollectiveRow]) -> [String] {
         let ofMostWorkers = rows.filter { $0.workers > 1 && $0.workers == rows.last?.workers }
         guard let row = ofMostWorkers.min(by: { $0.done.p50Seconds < $1.done.p50Seconds }), let fastest = row.fastest,
-            let slowest = row.slowest
+            let slowest = row.slowest, fastest.rank != slowest.rank
         else { return [] }
         let size = row.algorithm == .barrier ? "" : " at \(Quantity.bytes(row.bytes))"
         return [
