@@ -55,9 +55,8 @@ struct StudyPasses {
         try runner.fill()
         plan.announceBeginning()
         // The empty metrics skip the initial evaluation.
-        var state = try TrainingState(options: run.options, hasHeldOutRows: false, minorityShare: { nil }) { _, _ in
-            ModelFigures(penalty: 0)
-        }
+        var state = try TrainingState(
+            options: run.options, hasHeldOutRows: false, minorityShare: { nil }, { _, _ in ModelFigures(penalty: 0) })
         var end = SegmentEnd.goesOn
         var totals: [(updates: UInt64, seconds: Double)] = []
         // A segment is an epoch, or the one part of an epoch on which the run trains.
