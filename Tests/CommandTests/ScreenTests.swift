@@ -125,7 +125,8 @@ import Testing
     }
 
     @Test func `the README and the tour show the headings that the commands print`() throws {
-        try workspace.write("data", sampleRows(300))
+        // As in the flights, one class has over two thirds of the rows.
+        try workspace.write("data", sampleRows(300) + String(repeating: "-1 1:1\n", count: 400))
         let top = URL(fileURLWithPath: #filePath).appendingPathComponent("../../..").standardized
         let readme = try ["README.md", "Sources/RelaxedSGD/RelaxedSGD.docc/Guides/Tour.md"].map {
             try String(contentsOf: top.appendingPathComponent($0), encoding: .utf8)
