@@ -80,8 +80,8 @@ public struct PreparedRun: Sendable {
 
     /// Whether a pilot, a search by short trial runs, has yet to find the step size.
     package private(set) var awaitsPilot = false
-    let pilotsMomentum: Bool
-    let pilotsDenseShare: Bool
+    let searchesMomentum: Bool
+    let searchesDenseShare: Bool
     /// See `RunRequest.isDefaultTraining`.
     let isDefaultTraining: Bool
     var pilot: PilotResult?
@@ -179,8 +179,8 @@ public struct PreparedRun: Sendable {
         usesHostedParts = request.usesHostedParts
         isDefaultTraining = request.isDefaultTraining
         safeStepSize = options.stepSize.start
-        pilotsMomentum = request.pilotsMomentum
-        pilotsDenseShare = request.pilotsDenseShare
+        searchesMomentum = request.searchesMomentum
+        searchesDenseShare = request.searchesDenseShare
         pilotStepFactor = request.pilotStepFactor
         earlierRuns = request.earlierRuns
         label = request.label ?? options.algorithm.description
@@ -209,8 +209,8 @@ public struct PreparedRun: Sendable {
             if request.givenTuningByHeldOutRows == true { throw error }
         }
         return StepSizeTuner(
-            schedules: hasOneSchedule ? [givenSchedule] : [decaying, constant], near: needs.stepSize, heldOut: heldOut,
-            seeds: request.seeds.sorted(), trialCount: request.tuningTrials)
+            schedules: hasOneSchedule ? [givenSchedule] : [decaying, constant], variants: StepVariants(of: self),
+            near: needs.stepSize, heldOut: heldOut, seeds: request.seeds.sorted(), trialCount: request.tuningTrials)
     }
 
     /// Whether the run could have a cosine schedule. Some algorithms switch from shared memory to messages to follow a
@@ -241,30 +241,29 @@ public struct PreparedRun: Sendable {
         return heldOut
     }
 
-    /// A copy of this run that tries `stepSize` for the tuner.
-    func trial(with stepSize: StepSize) -> PreparedRun {
+    /// A copy of this run that tries a candidate of the tuner.
+    func trial(of candidate: StepSearch.Candidate) -> PreparedRun {
         var trial = self
         trial.problem = tuner?.heldOut ?? problem
         trial.options = options.forTuningTrial(on: trial.problem)
         trial.tuner = nil
-        trial.options.stepSize = stepSize
-        return trial
+        return tuner?.trying(candidate, in: trial) ?? trial
     }
 
     mutating func use(_ tuning: StepSizeTuning) {
         options.stepSize = tuner?.schedules.first { $0.description == tuning.schedule } ?? options.stepSize
+        self = starting(at: tuning.stepSize, momentum: tuning.momentum, denseShare: tuning.denseShare)
         self.tuning = tuning
         tuner = nil
-        options.stepSize.start = tuning.stepSize
     }
 
-    /// A copy of this run with the given initial step size; nil means `auto`. `momentum` is ignored unless the pilot
+    /// A copy of this run with the given initial step size; nil means `auto`. `momentum` is ignored unless a search
     /// may choose it. Without a `denseShare`, the run keeps its own.
     package func starting(at stepSize: Double?, momentum: Double? = nil, denseShare: Double? = nil) -> PreparedRun {
         var run = self
         if let denseShare { run.options.stepRule.denseShare = denseShare }
         run.options.stepSize.start = stepSize
-        if pilotsMomentum {
+        if searchesMomentum {
             run.options.stepRule.momentum = momentum ?? 0
             run.options.stepRule.isNesterov = momentum != nil
         }
@@ -396,7 +395,9 @@ public struct PreparedRun: Sendable {
         var words = ["\(Setting.stepSize) '\(record.settings.stepSize)'"]
         words += origin.pilotOnlyDefaults.map { "\($0.setting) \($0.value)" }
         if let momentum = pilot?.momentum { words.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)") }
-        if let share = options.stepRule.denseShare, pilotsDenseShare { words.append("\(Setting.denseShare) \(share)") }
+        if let share = options.stepRule.denseShare, searchesDenseShare {
+            words.append("\(Setting.denseShare) \(share)")
+        }
         return words
     }
 

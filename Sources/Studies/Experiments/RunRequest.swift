@@ -81,10 +81,10 @@ public struct RunRequest {
     package var usesHostedParts = false
     /// Whether the user has named no algorithm. The pilot then gets a smaller budget.
     package var isDefaultTraining = false
-    /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
-    package var pilotsMomentum = false
-    /// Whether the pilot may change the factor on the steps of the dense layers, for a neural network on sparse rows.
-    package var pilotsDenseShare = false
+    /// Whether the pilot or the tuner also tries Nesterov momentum. The options must have plain SGD.
+    package var searchesMomentum = false
+    /// Whether they may change the factor on the steps of the dense layers, for a neural network on sparse rows.
+    package var searchesDenseShare = false
     /// Set if the run continues a saved model. The pilot finds a step size for a new model, and the run multiplies that
     /// step size by this factor.
     package var pilotStepFactor: Double?
@@ -150,8 +150,9 @@ public struct RunRequest {
         }
         if hasPilot, let pilotStepFactor { identity[.stepSize]? += " x \(StepSize.rounded(pilotStepFactor))" }
         if findsBestStep { identity[.stepSize] = options.stepSize.description(calling: "best") }
-        if pilotsMomentum { identity[.optimizer] = "pilot" }
-        if pilotsDenseShare { identity[.denseShare] = "pilot" }
+        let search = tunesStepSize ? "tuned" : "pilot"
+        if searchesMomentum { identity[.optimizer] = search }
+        if searchesDenseShare { identity[.denseShare] = search }
         if survey != nil { identity[.stepSize] = "theory" }
         return identity
     }

@@ -31,9 +31,9 @@ final class RunScheduler {
     /// One of `runs`, or a trial of it.
     private struct Job {
         let index: Int
-        /// The step size of a tuning trial; nil for the run itself.
-        var stepSize: StepSize?
-        var isTrial: Bool { stepSize != nil }
+        /// What a tuning trial tries; nil for the run itself.
+        var candidate: StepSearch.Candidate?
+        var isTrial: Bool { candidate != nil }
         /// Takes the result, and the team that evaluated it if the job ran alone.
         let end: (TrainingResult, WorkerTeam?) -> Void
     }
@@ -177,7 +177,7 @@ final class RunScheduler {
                 let ordered = bySeed(seeds)
                 for task in tuners[position].next {
                     let index = ordered[task.seed]
-                    let job = Job(index: index, stepSize: tuners[position].stepSize(of: task.candidate)) { result, _ in
+                    let job = Job(index: index, candidate: task.candidate) { result, _ in
                         tuners[position].add(result.record, of: task, isTarget: self.runs[index].options.isTarget)
                         self.trialCount += 1
                     }
@@ -234,7 +234,7 @@ final class RunScheduler {
 
     /// The run or tuning trial that `job` executes.
     private func run(_ job: Job) -> PreparedRun {
-        withKnownComputeTime(job.stepSize.map(runs[job.index].trial) ?? runs[job.index])
+        withKnownComputeTime(job.candidate.map(runs[job.index].trial) ?? runs[job.index])
     }
 
     /// The run with the computation time that an earlier run has measured.

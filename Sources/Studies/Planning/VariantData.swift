@@ -162,17 +162,20 @@ package struct VariantData {
         return request.algorithms.named == nil ? rows.continuation : rows.continuation?.forAnyAlgorithm
     }
 
-    /// Whether the pilot search also tries momentum, which helps some neural networks and makes others overfit.
+    /// Whether `--tune` finds the step size of a training. A study has a search of its own.
+    private var isTunedTraining: Bool { request.tuning != nil && request.algorithms.purpose == .training }
+
+    /// Whether the search also tries momentum, which helps some neural networks and makes others overfit.
     /// Regression is excluded, because with the squared loss momentum brings the step size `auto` close to divergence.
-    private var pilotsMomentum: Bool {
+    private var searchesMomentum: Bool {
         let isNetworkForClasses = rows.networkRecord?.hidden.isEmpty == false && rows.mayPredictClasses
         return isNetworkForClasses && kind == .dense && automatic != nil && !request.hasGivenOptimizer
     }
 
-    /// The dense share of a network on sparse rows, if the user gives none. A pilot may still change it. A named
+    /// The dense share of a network on sparse rows, if the user gives none. A search may still change it. A named
     /// algorithm with a given step size takes plain steps, as on dense rows.
     private var defaultDenseShare: Double? {
-        let isPlain = request.stepSizeChoice != nil && automatic == nil && !hasPilot
+        let isPlain = request.stepSizeChoice != nil && automatic == nil && !hasPilot && !isTunedTraining
         guard request.commonOptions.stepRule.denseShare == nil, !isPlain else { return nil }
         return (rows.problem as? SparseNetworkProblem)?.defaultDenseShare
     }
@@ -208,7 +211,11 @@ package struct VariantData {
             }
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
             try options.completeDenseShare(with: defaultDenseShare)
-            if hasPilot(for: options), request.schedule == nil { options.useScheduleOfPilot(on: rows.problem) }
+            // The usual decay of a neural network on sparse rows suits no searched step size.
+            let tunesNetwork = isTunedTraining && request.stepSizeChoice == nil && rows.problem is SparseNetworkProblem
+            if hasPilot(for: options) || tunesNetwork, request.schedule == nil {
+                options.useScheduleOfPilot(on: rows.problem)
+            }
             options.replay = replay
             try request.addClock(&options, workers, rows.problem.parameterCount)
             if request.comparesUntimedCodec { options.waiveDeclaredCodecTime() }
@@ -356,8 +363,9 @@ package struct VariantData {
         run.hasHostedParts = !request.parts.isEmpty
         run.usesHostedParts = request.parts.areUsed(by: options)
         run.isDefaultTraining = request.algorithms.named == nil && !run.usesHostedParts
-        run.pilotsMomentum = run.pilotsStepSize && pilotsMomentum
-        run.pilotsDenseShare = run.pilotsStepSize && defaultDenseShare != nil && options.stepRule.denseShare != nil
+        let isSearched = run.pilotsStepSize || isTunedTraining
+        run.searchesMomentum = isSearched && searchesMomentum
+        run.searchesDenseShare = isSearched && defaultDenseShare != nil && options.stepRule.denseShare != nil
         run.survey = request.usesTheoreticalStepSize ? survey : nil
         run.options.attached.scalesAsNeeded = request.data.scalesAsNeeded
         run.options.attached.returnsOptimizerState = request.savesModel && chosenOptimizer(of: options) != nil

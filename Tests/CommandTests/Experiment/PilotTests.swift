@@ -76,6 +76,10 @@ import Testing
         #expect(chosen["pilot.momentum"] == 0.9)
         let options = "--step-size \(chosen.text("settings.stepSize")) --epochs 20 --momentum 0.9 --nesterov"
         #expect(try gain(run("close.csv " + options)) == gain(chosen))
+        let tuned = try run("close.csv --tune step-size")
+        #expect(tuned["tuning.momentum"] == 0.9)
+        let ofTuned = options.replacing(chosen.text("settings.stepSize"), with: tuned.text("settings.stepSize"))
+        #expect(try gain(run("close.csv " + ofTuned)) == gain(tuned))
         for other in try ["noise.csv", "close.csv --momentum 0", "close.csv --optimizer sgd"].map(run) {
             #expect(other["pilot.momentum", as: Double.self] == nil && gain(other) < gain(chosen))
         }

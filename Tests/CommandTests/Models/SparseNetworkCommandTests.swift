@@ -43,6 +43,22 @@ import Testing
         #expect(again.lastPoint["loss"] as? Double == run.lastPoint["loss"] as? Double)
     }
 
+    @Test(arguments: ["", "--algorithm hogwild --step-size auto*linear"])
+    func `tuning chooses the dense share, also for later seeds`(options: String) throws {
+        try workspace.write("data", words(1_500, first: 40_000))
+        let line = "train data --hidden 16 --workers 1 --epochs 3"
+        try #require(try workspace.relaxed("\(line) \(options) --tune step-size --json record").code == 0)
+        try #require(
+            try workspace.relaxed("\(line) \(options) --tune step-size --json record --seeds 2 --resume").code == 0)
+        let run = try StoredRun.all(in: workspace.text("record"))[1]
+        let trials = try #require(run["tuning.trials", as: [[String: Any]].self])
+        #expect(Set(trials.map { $0["denseShare"] as? Double }).count > 1)
+        let share = try #require(run["tuning.denseShare", as: Double.self])
+        let given = "--algorithm hogwild --step-size \(run.text("settings.stepSize")) --dense-share \(share) --seed 2"
+        #expect(
+            try workspace.runs("\(line) \(given)")[0].lastPoint["loss"] as? Double == run.lastPoint["loss"] as? Double)
+    }
+
     @Test(arguments: [
         (2_000, "--step-size 0.1", true), (100, "--step-size 0.1", false), (100, "--sparse", true),
         (2_000, "--standardise all", false),

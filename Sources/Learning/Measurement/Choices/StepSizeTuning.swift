@@ -19,6 +19,14 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         package let secondsToTarget: Double?
         /// The mean `objective` of all seeds, if all were run and none has diverged.
         package var meanObjective: Double?
+        /// The trial's values of `StepSizeTuning.momentum` and `StepSizeTuning.denseShare`.
+        package var momentum, denseShare: Double?
+
+        /// What tells the trial from others with the same step size, such as `auto*cosine, momentum 0.9`.
+        package var variant: String {
+            [schedule, momentum.map { "momentum \($0)" }, denseShare.map { "dense share \($0)" }].compactMap(\.self)
+                .joined(separator: ", ")
+        }
 
         /// A trial of which only the final loss is known.
         package init(stepSize: Double, schedule: String, loss: Double) {
@@ -62,6 +70,8 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
     /// The step size and the schedule of the best trial.
     package let stepSize: Double
     package let schedule: String?
+    /// The Nesterov momentum and the dense share of the best trial, if the search has chosen them.
+    package let momentum, denseShare: Double?
     /// The seed of the trials.
     package let seed: UInt64
     /// True if some training rows were held out, and the trials were ranked by their loss on these rows; otherwise nil.
@@ -79,6 +89,8 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         self.trials = trials
         stepSize = best.stepSize
         schedule = best.schedule
+        momentum = best.momentum
+        denseShare = best.denseShare
         self.seed = seed
     }
 
@@ -88,8 +100,10 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         if stepSize == sizes.min() || stepSize == sizes.max() {
             return "tuning found no minimum: the step size is at the edge of those that were tried"
         }
-        let rose = trials.contains { $0.stepSize == stepSize && $0.schedule == schedule && $0.blewUp == true }
-        return rose ? "at the tuned step size, the loss first rose to twice its start" : nil
+        let best = trials.first {
+            $0.stepSize == stepSize && $0.schedule == schedule && $0.momentum == momentum && $0.denseShare == denseShare
+        }
+        return best?.blewUp == true ? "at the tuned step size, the loss first rose to twice its start" : nil
     }
 
     /// The entry for the run record.
@@ -99,6 +113,8 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         var text: FigureText = isByTime ? "the time to the target is the shortest" : "the \(lossName) is the lowest"
         text += " of \(trials.count) trials with step sizes from \(.number(sizes.min() ?? 0, digits: 3))"
         text += " to \(.number(sizes.max() ?? 0, digits: 3))"
+        if let momentum { text += "; it has the Nesterov momentum \(.number(momentum, digits: 1))" }
+        if let denseShare { text += "; it has the dense share \(.number(denseShare, digits: 3))" }
         return AlgorithmFigure(Self.key, self, text: text)
             .summarised(under: .stepSize, as: "the best of \(trials.count) trials")
     }

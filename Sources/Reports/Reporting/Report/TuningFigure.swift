@@ -4,20 +4,20 @@ internal import Measurement
 internal import Platform
 
 extension ReportFigures {
-    /// The loss of each group's trials against its step size, with a curve for each schedule. Empty if none was tuned.
+    /// The loss of each group's trials against its step size, with a curve for each variant. Empty if none was tuned.
     var tuning: Figure {
         let tuned = groups.compactMap { group in group.runs[0].tuning.map { (group: group, search: $0) } }
         let showsWorkers = Set(tuned.map(\.group.workers)).count > 1
         let searches = tuned.flatMap { group, search in
-            search.trials.grouped(by: \.schedule).map { (group: group, trials: $0) }
+            search.trials.grouped(by: \.variant).map { (group: group, trials: $0) }
         }
         let curves = zip(searches, CurveLook.all(hues: searches.map(\.group.hue))).map { search, look in
             let (group, trials) = search
             // In the name of a schedule, `auto` stands for the initial step size.
-            let schedule = trials[0].schedule.map { $0 == "auto" ? "constant" : $0.replacing("auto*", with: "") }
+            let variant = trials[0].variant.replacing("auto*", with: "").replacing("auto", with: "constant")
             var curve = look.curve(
                 group.name.text(without: [Setting.stepSize.name, Setting.workers.name])
-                    + (showsWorkers ? ", N = \(group.workers)" : "") + (schedule.map { ", \($0)" } ?? ""),
+                    + (showsWorkers ? ", N = \(group.workers)" : "") + (variant.isEmpty ? "" : ", \(variant)"),
                 trials.compactMap { trial in trial.objective.map { Figure.Point(trial.stepSize, $0) } })
             curve.divergedAt = trials.filter { $0.objective == nil }.map(\.stepSize)
             return curve

@@ -60,7 +60,7 @@ package struct Pilot {
         -> PilotResult
     {
         var plan = plan
-        let hasVariants = run.isDefaultTraining && (run.pilotsMomentum || run.pilotsDenseShare)
+        let hasVariants = run.isDefaultTraining && (run.searchesMomentum || run.searchesDenseShare)
         let usualCount = hasVariants ? Self.usualTrials.withVariants : Self.usualTrials.plain
         // The default training is chosen for speed, so it takes no more rows than it usually needs.
         var share = run.isDefaultTraining ? plan.usualShare : 1

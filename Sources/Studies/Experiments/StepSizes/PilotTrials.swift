@@ -6,8 +6,7 @@ internal import Measurement
 internal import Platform
 internal import Training
 
-/// Runs a `StepSearch` whose variants are Nesterov momentum or dense shares. The trials make no record, so they call no
-/// callback and write no file.
+/// Runs a `StepSearch` for a pilot. The trials make no record, so they call no callback and write no file.
 struct PilotTrials {
     typealias Candidate = StepSearch.Candidate
 
@@ -15,8 +14,6 @@ struct PilotTrials {
     /// Below these shares of the loss without training, larger steps only chase rounding errors, or saturate a
     /// classifier so that it cannot be trained further.
     private static let negligibleShares = (usual: 1e-4, ofClassifier: 1e-2)
-    private static let momentum = 0.9
-    private static let denseShares = 0x1p-10...1.0
     /// Concurrent trials together may take this much memory, even if the run takes less.
     private static let freeBytes = 32 << 20
 
@@ -24,6 +21,7 @@ struct PilotTrials {
     /// The trials that the search has asked for, in order.
     private(set) var asked: [Candidate] = []
     private let trial: PreparedRun
+    private let variants: StepVariants
     private let isHeldOut: Bool
     /// The powers of sqrt(2) by which the run's step size lies below the best of the trials.
     private let reduction: Int
@@ -31,18 +29,13 @@ struct PilotTrials {
     /// With the same step size, `trial` moves the model `shareOfRun` times as far as the run.
     init(_ trial: PreparedRun, isHeldOut: Bool, shareOfRun: Double) throws {
         self.trial = trial
+        variants = StepVariants(of: trial)
         self.isHeldOut = isHeldOut
         // The best step size falls with the square root of a run's length. Half a run counts as a whole one.
         reduction = shareOfRun > 0.5 ? 0 : min(StepSearch.stride, Int(-log2(shareOfRun).rounded()))
         search = StepSearch(start: trial.needs.stepSize, tolerance: Self.leastTolerance, avoidsBorder: reduction < 2)
         search.negligibleShare = Self.negligibleShares.usual
-        if trial.pilotsMomentum {
-            search.variants = 0...1
-            // Momentum makes steps up to ten times as long, so it begins with an eighth of the step size.
-            search.dropOfVariant = 6
-        }
-        let withShares = (-5...5).filter { denseShare(of: $0).map(Self.denseShares.contains) ?? false }
-        if let first = withShares.first, let last = withShares.last { search.variants = min(0, first)...max(0, last) }
+        variants.add(to: &search)
         if isHeldOut, let sample = trial.problem as? any SampledProblem {
             search.constantLoss = sample.constantLoss
             if sample.minorityShare < 1 { search.negligibleShare = Self.negligibleShares.ofClassifier }
@@ -73,8 +66,8 @@ struct PilotTrials {
             }
             let runs = batch.map {
                 trial.starting(
-                    at: search.stepSize(of: $0), momentum: momentum(of: $0.variant),
-                    denseShare: denseShare(of: $0.variant))
+                    at: search.stepSize(of: $0), momentum: variants.momentum(of: $0.variant),
+                    denseShare: variants.denseShare(of: $0.variant))
             }
             try threads.make(runs, width: width, stop: stop, by: score) { ended in
                 for (index, result) in ended { known[batch[index]] = result }
@@ -101,22 +94,15 @@ struct PilotTrials {
                 stepSize: search.stepSize(of: candidate), heldOutLoss: isHeldOut ? loss : nil,
                 trainLoss: isHeldOut ? nil : loss)
             trial.updatesToTarget = score.time.isFinite ? score.time : nil
-            trial.momentum = momentum(of: candidate.variant)
-            trial.denseShare = denseShare(of: candidate.variant)
+            trial.momentum = variants.momentum(of: candidate.variant)
+            trial.denseShare = variants.denseShare(of: candidate.variant)
             return trial
         }
         let choice = search.choice(loweredBy: reduction)
         result.stepSize = choice.power == 0 ? nil : search.stepSize(of: choice)
-        result.momentum = momentum(of: choice.variant)
-        result.denseShare = denseShare(of: choice.variant)
+        result.momentum = variants.momentum(of: choice.variant)
+        result.denseShare = variants.denseShare(of: choice.variant)
         return result
-    }
-
-    private func momentum(of variant: Int) -> Double? { trial.pilotsMomentum && variant == 1 ? Self.momentum : nil }
-
-    /// Each variant divides the dense share by 4. Nil unless the pilot chooses that share.
-    private func denseShare(of variant: Int) -> Double? {
-        trial.pilotsDenseShare ? trial.options.stepRule.denseShare.map { $0 / pow(4, Double(variant)) } : nil
     }
 
     @Sendable private func score(of trial: PreparedRun, team: WorkerTeam, stop: StopRequest) throws -> StepSearch.Score

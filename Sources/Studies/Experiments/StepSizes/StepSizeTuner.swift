@@ -5,7 +5,7 @@ internal import Glibc
 internal import Measurement
 internal import Training
 
-/// A `StepSearch` whose trials are whole runs, and whose variants are schedules.
+/// A `StepSearch` whose trials are whole runs, and whose variants are `StepVariants` or else schedules.
 ///
 /// The search uses the first seed. Its best four candidates then run with all seeds. The lowest mean time to the target
 /// wins, and the mean loss breaks ties.
@@ -20,6 +20,7 @@ struct StepSizeTuner {
     /// The problem of the trials, if they are judged on held-out training rows.
     let heldOut: (any MinibatchProblem)?
     private(set) var search: StepSearch
+    private let variants: StepVariants
     private let seeds: [UInt64]
     private let trialCount: Int?
     /// The finished trials of each candidate, by the index of the seed.
@@ -28,21 +29,35 @@ struct StepSizeTuner {
     /// Starts the search at the power of 2 next to `stepSize`. If `trialCount` is given, the search makes that many
     /// trials, all with the first seed.
     init(
-        schedules: [StepSize], near stepSize: Double, heldOut: (any MinibatchProblem)?, seeds: [UInt64],
-        trialCount: Int?
+        schedules: [StepSize], variants: StepVariants, near stepSize: Double, heldOut: (any MinibatchProblem)?,
+        seeds: [UInt64], trialCount: Int?
     ) {
         self.schedules = schedules
+        self.variants = variants
         self.heldOut = heldOut
         self.seeds = seeds
         self.trialCount = trialCount
         search = StepSearch(start: exp2(min(126, max(-126, log2(stepSize).rounded()))), isFine: true)
         // With a large constant step size, the final loss is mostly luck, and does not carry over to other rows. So
         // held-out rows judge only the first schedule.
-        if heldOut == nil { search.variants = 0...schedules.count - 1 } else { search.avoidsBorder = true }
+        if heldOut == nil && variants.isEmpty { search.variants = 0...schedules.count - 1 }
+        search.avoidsBorder = heldOut != nil
+        variants.add(to: &search)
     }
 
-    func stepSize(of candidate: Candidate) -> StepSize {
-        var size = schedules[candidate.variant]
+    private func schedule(of candidate: Candidate) -> StepSize { schedules[variants.isEmpty ? candidate.variant : 0] }
+
+    /// `run` with the settings of a candidate.
+    func trying(_ candidate: Candidate, in run: PreparedRun) -> PreparedRun {
+        var run = run.starting(
+            at: nil, momentum: variants.momentum(of: candidate.variant),
+            denseShare: variants.denseShare(of: candidate.variant))
+        run.options.stepSize = stepSize(of: candidate)
+        return run
+    }
+
+    private func stepSize(of candidate: Candidate) -> StepSize {
+        var size = schedule(of: candidate)
         // A power of 2 is printed exactly.
         size.start =
             candidate.power.isMultiple(of: 2) ? search.start * candidate.factor : search.stepSize(of: candidate)
@@ -67,10 +82,12 @@ struct StepSizeTuner {
 
     mutating func add(_ record: RunRecord, of task: Task, isTarget: (TrainingPoint) -> Bool) {
         let size = stepSize(of: task.candidate)
-        let schedule = schedules[task.candidate.variant]
-        let trial = StepSizeTuning.Trial(
+        let schedule = schedule(of: task.candidate)
+        var trial = StepSizeTuning.Trial(
             stepSize: size.start ?? 0, schedule: schedule.description, record, byHeldOutRows: heldOut != nil,
             endsByChance: heldOut != nil && schedule == StepSize(nil), isTarget: isTarget)
+        trial.momentum = variants.momentum(of: task.candidate.variant)
+        trial.denseShare = variants.denseShare(of: task.candidate.variant)
         trials[task.candidate, default: [:]][task.seed] = trial
         guard task.seed == 0 else { return }
         search.firstLoss = heldOut == nil ? record.points[0].objective ?? .infinity : record.points[0].loss

@@ -70,8 +70,8 @@ struct TrialPlan {
         if dividesRows { request.options.batchSize = min(Int(Int32.max), options.batchSize * run.workers) }
         if usesOneWorker { request.options.partition = nil }
         if options.hasStopRule { request.options.shorten(toEpochs: Self.epochsWithStopRule) }
-        request.pilotsMomentum = run.pilotsMomentum
-        request.pilotsDenseShare = run.pilotsDenseShare
+        request.searchesMomentum = run.searchesMomentum
+        request.searchesDenseShare = run.searchesDenseShare
         request.placement = .none
         request.team = .unpinned(workers: 1)
         request.problemIdentity = RunIdentity()
