@@ -179,7 +179,7 @@ public class CodedMessages {
         let codec = sites.codec(of: site)
         if codec.fixedBytes != nil { return codec.maximumEncodedBytes }
         if exchangedMessages > 0 { return (exchangedBytes + exchangedMessages / 2) / exchangedMessages }
-        return isTypical ? codec.typicalBytes : codec.maximumEncodedBytes
+        return isTypical ? sites.typicalBytes(of: site) : codec.maximumEncodedBytes
     }
 
     /// Runs an exchange and counts its messages. When this returns or throws, no peer reads posted memory any more.
@@ -247,18 +247,6 @@ public class CodedMessages {
             return unsafe body(bytes)
         }
         if let failure { throw failure }
-    }
-}
-
-extension SiteCodec {
-    /// The size of the message for a vector of standard normal numbers.
-    fileprivate var typicalBytes: Int {
-        var stream = RandomStream(seed: 1)
-        let vector = (0..<codec.count).map { _ in Float(stream.nextNormal()) }
-        var bytes = [UInt8](repeating: 0, count: maximumEncodedBytes)
-        var span = bytes.mutableSpan
-        var raw = unsafe span.mutableBytes
-        return (try? codec.encode(vector.span, draw: CodecDraw(seed: 1), into: &raw)) ?? maximumEncodedBytes
     }
 }
 

@@ -31,6 +31,7 @@ final class CompressionSites {
     private let seed: UInt64
     private let rank: Int
     private let workers: Int
+    private let configuration: CodecConfiguration
     /// The codecs. Stateless codecs are shared: there is one for each site length, the shortest first. Site lengths
     /// differ by at most 1. If the codecs keep state, each site has its own codec instead.
     private let codecs: [SiteCodec]
@@ -57,6 +58,7 @@ final class CompressionSites {
         shortestLength = siteLengths.min() ?? 0
         // `contracting` shrinks the vectors if error feedback would otherwise amplify the codec's error.
         let configuration = hasFeedback ? configuration.contracting : configuration
+        self.configuration = configuration
         var codecs: [SiteCodec] = []
         func makeCodec(_ siteLength: Int) throws(InputError) -> SiteCodec {
             // Counts a few hundred bytes for the codec object and its settings. They add up if each site has its own
@@ -101,6 +103,27 @@ final class CompressionSites {
     }
 
     func codec(of site: Int) -> SiteCodec { codec(of: site, count: range(of: site).count) }
+
+    /// The size of a site's message for standard normal numbers. A sample stands for a long vector, unless the codec
+    /// accepts only the full length.
+    func typicalBytes(of site: Int) -> Int {
+        let whole = codec(of: site).codec
+        let longestSample = 1 << 20
+        let short = whole.count > longestSample ? try? configuration.makeCodec(count: longestSample) : nil
+        let sampled = short ?? whole
+        var stream = RandomStream(seed: 1)
+        let vector = (0..<sampled.count).map { _ in Float(stream.nextNormal()) }
+        var bytes = [UInt8](repeating: 0, count: sampled.maximumEncodedBytes)
+        var span = bytes.mutableSpan
+        var raw = unsafe span.mutableBytes
+        guard let length = try? sampled.encode(vector.span, draw: CodecDraw(seed: 1), into: &raw) else {
+            return whole.maximumEncodedBytes
+        }
+        // With a setting such as `k`, a message does not grow with the vector. Neither does its largest size.
+        return Int(
+            (Double(length) * Double(whole.maximumEncodedBytes) / Double(max(1, sampled.maximumEncodedBytes))).rounded()
+        )
+    }
 
     /// The weight of a site's residual in the total residual, Omega_t of Lemma 3.4.1 of the book.
     private func weight(of site: Int) -> Double {

@@ -3,6 +3,7 @@
 import Collectives
 import Compression
 import Kernels
+import Platform
 
 /// The kind of vector that `--input` names.
 package enum CodecInput: Sendable {
@@ -87,12 +88,26 @@ package enum CodecInput: Sendable {
         if case .oneOfSparse(let values, _) = self { return SampleGradient(real: Self.varied(values, for: rank)) }
         // A dedicated server ignores its gradient.
         if case .byWorker(_, let paths, let read) = self { return SampleGradient(real: try read(rank % paths.count)) }
+        return SampleGradient(count: count) { randomNumbers(count: $0, seed: seed, rank: rank) }
+    }
+
+    /// The numbers of the first ranks, for the latest input and seed. To draw them anew for each codec would take half
+    /// the time of a choice.
+    private static let drawn = Locked((input: "", byRank: [Int: [Float]]()))
+    private static let mostKeptRanks = 16
+
+    private func randomNumbers(count: Int, seed: UInt64, rank: Int) -> [Float] {
+        let input = "\(name) \(seed)"
+        let known = Self.drawn.withLock { $0.input == input ? $0.byRank[rank] : nil }
+        if let known, known.count >= count { return Array(known.prefix(count)) }
         // The factor keeps the streams of different seeds apart, for up to that many ranks.
         var stream = RandomStream(seed: seed &* 65_537 &+ UInt64(rank))
-        return SampleGradient(count: count) { count in
-            var numbers = [Float](repeating: 0, count: count)
-            unsafe numbers.withUnsafeMutableBufferPointer { unsafe fill($0.baseAddress!, 0..<count, from: &stream) }
-            return numbers
+        var numbers = [Float](repeating: 0, count: count)
+        unsafe numbers.withUnsafeMutableBufferPointer { unsafe fill($0.baseAddress!, 0..<count, from: &stream) }
+        Self.drawn.withLock { drawn in
+            if drawn.input != input { drawn = (input, [:]) }
+            if rank < Self.mostKeptRanks { drawn.byRank[rank] = numbers }
         }
+        return numbers
     }
 }

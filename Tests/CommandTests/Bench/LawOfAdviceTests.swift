@@ -96,6 +96,23 @@ import Testing
         #expect(try checkBenchmark(summed + " --codec fp16;low-rank", .layers, cluster) == 16)
     }
 
+    /// Each message would take gigabytes if it were really encoded.
+    @Test(arguments: ["sparsify", "threshold"]) func `a sample gives the messages of a large model`(codec: String)
+        throws
+    {
+        func bytes(parameters: String) throws -> Double {
+            let outcome = try workspace.relaxed(
+                "advise --parameters \(parameters) --workers 2 --compute 1ms --codec-time none --latency 0s --algorithm csgd "
+                    + "--codec \(codec) --json -")
+            struct Advice: Decodable {
+                struct Candidate: Decodable { let bytesPerIteration: Double }
+                let candidates: [Candidate]
+            }
+            return try decode(Advice.self, outcome.output).candidates[0].bytesPerIteration
+        }
+        #expect(try abs(bytes(parameters: "1e12") / bytes(parameters: "1e6") / 1e6 - 1) < 0.05)
+    }
+
     /// The advice has no gradient, so it gives all messages one typical size. That leaves out `sparsify` and `threshold`,
     /// whose messages differ even for an even gradient.
     @Test(arguments: clusters) func `every codec of the advice`(cluster: Cluster) throws {

@@ -30,7 +30,7 @@ struct CompressedMean: Reducer {
         elements = plan.problem.parameterCount
         self.isChosen = isChosen
         self.plan = plan
-        if collective == .natural { _ = try newAverage(rank: 0) }
+        if collective == .natural { _ = try newAverage(rank: nil) }
     }
 
     var terms: Int { 1 }
@@ -43,10 +43,11 @@ struct CompressedMean: Reducer {
         return resized
     }
 
-    private func newAverage(rank: Int) throws(InputError) -> CompressedAverage {
+    /// Without a `rank`, the average only describes its messages, and takes no memory for them.
+    private func newAverage(rank: Int?) throws(InputError) -> CompressedAverage {
         try CompressedAverage(
-            scheme, elements: elements, rank: rank,
-            workers: plan.workers, seed: plan.options.seed, codecTime: plan.codecTime(of: codec))
+            scheme, elements: elements, rank: rank ?? 0, workers: plan.workers, seed: plan.options.seed,
+            codecTime: plan.codecTime(of: codec), isOnlyPriced: rank == nil)
     }
 
     var compressed: CompressedMean? { self }
@@ -93,7 +94,7 @@ struct CompressedMean: Reducer {
         var shape = ExchangeShape(name: scheme.route.name, pattern: scheme.route.pattern)
         shape.chosenCollective = isChosen ? scheme.route.name : nil
         if case .hierarchical = scheme.route { shape.pairs = (scheme.codedGroups?.groups.count ?? 2) * plan.workers }
-        shape.bytes = (try? newAverage(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
+        shape.bytes = (try? newAverage(rank: nil).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
         shape.varies = true
         let chunks = scheme.codedGroups?.workers ?? collective.pattern?.chunks(workers: plan.workers) ?? 1
         let longestChunk = (elements + chunks - 1) / chunks
@@ -105,7 +106,7 @@ struct CompressedMean: Reducer {
             {
                 return [lists.programs(of: .flat(algorithm))]
             }
-            guard let average = worker?.average ?? (try? newAverage(rank: 0)) else { return laterPrograms }
+            guard let average = worker?.average ?? (try? newAverage(rank: nil)) else { return laterPrograms }
             let programs = average.programs(
                 isPush: isPush, codecSecondsPerMegabyte: coding.secondsPerMegabyte, factors: coding.factors,
                 isTypical: worker == nil)
