@@ -14,7 +14,8 @@ package final class SweepSection: OptionSection {
     package let n = count(
         "n", in: 1...1_000_000, "Timed iterations per size. Default: depends on the benchmark.",
         .benchmarks)
-    package let w = count("w", in: 0...1_000_000, "Untimed warm-up iterations per size. Default: 5.", .benchmarks)
+    package let w = count(
+        "w", in: 0...1_000_000, "Untimed warm-up iterations per size. Default: at most 5.", .benchmarks)
     package let c = count(
         "c", value: "0|1", in: 0...1, "Whether to check the results: 1 or 0. Default: 1.", .benchmarks)
 

@@ -15,19 +15,59 @@ struct StatedDefaultsTests {
             .train, "train table.csv --label y --algorithm hogwild --workers 1",
             ["settings.stepSize", "staleness.method"]
         ),
+        (.staleness, "staleness rows --repeats 0 --algorithm dsgd \(modelled)", ["runs.points"]),
+        (
+            .staleness, "staleness rows --repeats 0 --algorithm asgd,dsgd --hidden 4 \(modelled)",
+            ["runs.points", "runs.staleness.histogram"]
+        ),
+        (
+            .staleness,
+            "staleness rows --repeats 0 --algorithm gradient-aggregation --byzantine 1:sign-flip \(modelled)",
+            ["runs.points"]
+        ),
+        (
+            .staleness, "staleness table.csv --label y --repeats 0 --algorithm hogwild --workers 1 --batch-size 1",
+            ["runs.staleness.method", "runs.settings.stepSize"]
+        ),
+        (
+            .benchCollectives,
+            "bench collectives --clock virtual --workers 3 -b 4K -e 64K --codec sign --codec-time 1ms --max-error 1",
+            ["rows"]
+        ),
+        (.benchCollectives, "bench collectives --workers 1 -b 4K -e 4K -n 1 --algorithm ring-allreduce", ["clock"]),
+        (.benchCodecs, "bench codecs --codec natural -b 1K -e 4K -n 1", ["rows.relativeSquaredError", "workers"]),
+        (.simulate, "simulate --pattern asgd --workers 3 --megabytes 1 --compute 1ms", ["makespan"]),
+        (.simulate, "simulate --pattern ring-allreduce --workers 3 --megabytes 1", ["makespan"]),
+        (.topology, "topology", ["rows"]),
         (.theory, "theory rows --compute 1ms", ["algorithms"]),
         (.advise, "advise --parameters 1000 --compute 1ms --codec-time 1ms --algorithm asgd", ["candidates"]),
     ]
-    /// They need a file of arrays, MPI, or a search whose budget is real time.
+    /// They name a file, or need a file of arrays, MPI, or a search whose budget is real time.
     private static let untried: [Verb: Set<String>] = [
-        .train: ["array", "ranks-per-process"], .theory: ["array", "header", "activation", "out"],
-        .advise: ["array", "header", "activation", "runs", "epochs", "batch-size"],
+        .train: ["--array", "--ranks-per-process"], .theory: ["--array", "--header", "--activation", "--out"],
+        .advise: ["--array", "--header", "--activation", "--runs", "--epochs", "--batch-size"],
+        .staleness: ["--array", "--ranks-per-process"], .benchCollectives: ["--ranks-per-process"],
+        .simulate: ["--out"],
     ]
     private let workspace = try! Workspace()
 
     init() throws {
         try workspace.write("rows", sampleRows(600))
         try workspace.write("table.csv", "x,y\n" + (0..<90).map { "\($0 % 7),\($0 % 7 > 3 ? "a" : "b")\n" }.joined())
+    }
+
+    /// The options whose help states one value as the default.
+    private static func stated(for verb: Verb) -> [(name: String, value: Substring)] {
+        Options.all.map(\.facts).filter { $0.verbs.contains(verb) }.compactMap { option in
+            option.help(for: verb).firstMatch(of: /Default: ([\w.-]+)\.( |$)/).map { ("\(option)", $0.1) }
+        }
+    }
+
+    /// In a list, the values of all its objects.
+    private static func value(of key: String, in json: Any?) -> Any? {
+        guard let list = json as? [Any] else { return (json as? [String: Any])?[key] }
+        let values = list.compactMap { value(of: key, in: $0) }
+        return values.isEmpty ? nil : values
     }
 
     /// Nil if the command refuses the line.
@@ -37,24 +77,43 @@ struct StatedDefaultsTests {
         let record = try JSONSerialization.jsonObject(with: Data(outcome.output.utf8))
         return try NSArray(
             array: keys.map { path in
-                let value = path.split(separator: ".").reduce(record as Any?) { ($0 as? [String: Any])?[String($1)] }
+                let value = path.split(separator: ".").reduce(record as Any?) { Self.value(of: String($1), in: $0) }
                 return try #require(value, "\(path) of \(line)")
             })
     }
 
-    @Test(FewFlights(), arguments: [Verb.train, .theory, .advise])
+    @Test(
+        FewFlights(),
+        arguments: [Verb.train, .staleness, .benchCodecs, .benchCollectives, .simulate, .topology, .theory, .advise])
     func `giving a stated value changes no record`(verb: Verb) throws {
         var untried: Set<String> = []
-        for option in Options.all.map(\.facts) where option.verbs.contains(verb) {
-            guard let value = option.help(for: verb).firstMatch(of: /Default: ([\w.-]+)\.( |$)/)?.1 else { continue }
-            untried.insert(option.name)
-            for (_, line, keys) in Self.jobs.filter({ $0.verb == verb && !$0.line.contains("--\(option.name) ") }) {
-                guard let named = try record("\(line) --\(option.name) \(value)", keys: keys) else { continue }
-                #expect(try named == record(line, keys: keys), "\(line) --\(option.name) \(value)")
-                untried.remove(option.name)
+        for (name, stated) in Self.stated(for: verb) {
+            untried.insert(name)
+            // All jobs have 3 workers.
+            let value = stated == "N" ? "3" : stated
+            for (_, line, keys) in Self.jobs.filter({ $0.verb == verb && !$0.line.contains("\(name) ") }) {
+                guard let named = try record("\(line) \(name) \(value)", keys: keys) else { continue }
+                #expect(try named == record(line, keys: keys), "\(line) \(name) \(value)")
+                untried.remove(name)
             }
         }
         #expect(untried.subtracting(Self.untried[verb] ?? []) == [])
+    }
+
+    @Test(arguments: [
+        (Verb.generateSparse, "--rows 50"), (.generateSparse, "--nonzeros 1"), (.generateQuadratic, ""),
+        (.generateRatings, ""),
+    ])
+    func `giving the stated values changes no generated file`(verb: Verb, size: String) throws {
+        let stated = Self.stated(for: verb).filter { !size.hasPrefix("\($0.name) ") }.map {
+            "\($0.name) \($0.value)"
+        }
+        let files = try ["", stated.joined(separator: " ")].enumerated().map { index, options in
+            let outcome = try workspace.relaxed("\(verb.rawValue) \(size) \(options) --out made\(index)")
+            try #require(outcome.code == 0, "\(outcome.errors)")
+            return try workspace.text("made\(index)")
+        }
+        #expect(stated.count >= 4 && files[0] == files[1])
     }
 
     /// Defaults that depend on the job: the words of the help, and what the record has.
