@@ -344,8 +344,8 @@ class Runs(Sequence[Run]):
         Args:
             x: "seconds", "minutes", "hours", "epochs", "updates" or "bytes". Two more
                 names draw a study: "sooner" draws the speed-up in time to the target
-                against N, and "tau" the distribution of tau. Default: "seconds", or
-                "tau" if a run comes from a log.
+                against N, and "tau" the distributions of tau and of the overlap.
+                Default: "seconds", or "tau" if a run comes from a log.
             y: "loss", "accuracy", the name of a metric, or another key of the points.
             ax: The axes to draw on. Default: those of a new figure.
             band: Draw the seeds of a series as their mean, with a band of one standard error.

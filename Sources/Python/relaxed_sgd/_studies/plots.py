@@ -88,24 +88,35 @@ def _label_plainly(ax: Any) -> None:
 
 
 def tau(records: Sequence[Record], ax: Any) -> Any:
-    """Draws the distribution of tau of each series that has stale gradients."""
+    """Draws the distribution of tau of each series that has stale gradients.
+
+    The overlap is dashed, in the same colour, where it differs from tau.
+    """
     counted = _comparison.counts(records)
     records = [own for own, name in zip(records, counted) if name == "staleness"]
-    histograms = {
-        name: counts
-        for name, places in _comparison.series(records)
-        if any(counts := _pooled([records[place] for place in places]))
-    }
+    histograms = {}
+    for name, places in _comparison.series(records):
+        of_runs = [records[place].get("staleness") or {} for place in places]
+        taus = _pooled(of_runs)
+        overlaps = _pooled([own.get("overlap") or {} for own in of_runs])
+        if any(taus) or any(overlaps):
+            histograms[name] = taus, overlaps
     if not histograms:
         raise ValueError(
             "x: found no tau above 0 in these runs, expected an asynchronous algorithm with 2 or more workers"
         )
     ax = _comparison.axes(ax)
-    has_long_tail = any(map(_has_long_tail, histograms.values()))
-    for name, counts in histograms.items():
+    has_long_tail = any(_has_long_tail(taus) for taus, _ in histograms.values())
+
+    def draw(counts: Counter[int], **style: Any) -> Any:
         edges = _growing_edges(counts) if has_long_tail else _edges(counts)
         sums = np.histogram(list(counts), edges, weights=list(counts.values()))[0]
-        ax.stairs(sums / sum(counts.values()) / np.diff(edges), edges, label=name)
+        return ax.stairs(sums / sum(counts.values()) / np.diff(edges), edges, **style)
+
+    for name, (taus, overlaps) in histograms.items():
+        color = draw(taus, label=name).get_edgecolor()
+        if overlaps and overlaps != taus:
+            draw(overlaps, label=f"{name}: overlap", color=color, linestyle="--")
     if has_long_tail:
         ax.set_xscale("symlog", linthresh=10)
         ax.xaxis.set_major_formatter("{x:g}")
@@ -118,11 +129,11 @@ def tau(records: Sequence[Record], ax: Any) -> Any:
     return _comparison.with_legend(ax)
 
 
-def _pooled(records: Sequence[Record]) -> Counter[int]:
-    """The updates with each tau, over these runs."""
+def _pooled(distributions: Sequence[Record]) -> Counter[int]:
+    """The updates with each value, over these distributions."""
     counts: Counter[int] = Counter()
-    for record in records:
-        counts.update(dict((record.get("staleness") or {}).get("histogram") or ()))
+    for distribution in distributions:
+        counts.update(dict(distribution.get("histogram") or ()))
     return counts
 
 

@@ -114,6 +114,9 @@ def test_tau_and_the_overlap_come_as_arrays_and_as_columns(tmp_path):
     values, updates = runs[0].histogram("overlap")
     assert values.max() == 3 and updates.sum() == 4
     assert runs.to_pandas()["overlap.mean"][0] == values @ updates / 4
+    tau, overlap = runs.plot().patches
+    assert overlap.get_label() == tau.get_label() + ": overlap"
+    assert overlap.get_data().values[values].tolist() == (updates / 4).tolist()
 
 
 def test_a_long_tail_is_drawn_on_logarithmic_axes(tmp_path):
