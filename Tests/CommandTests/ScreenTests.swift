@@ -51,6 +51,16 @@ import Testing
         #expect(details.code == 0 && !details.output.isEmpty, "\(details.errors)")
     }
 
+    @Test func `a long benchmark ends with all its answers again`() throws {
+        let line =
+            "bench collectives --clock virtual --workers 4 -b 1M -e 1M --codec sign;int8 --codec-time 1ms --bandwidth 100Mbps,100Gbps"
+        let output = try workspace.relaxed(line + " --details").output
+        let answers = String(output.prefix(upTo: try #require(output.firstRange(of: "\nalgorithm")).lowerBound))
+        #expect(
+            answers.contains("100 Mbps") && answers.contains("100 Gbps") && output.hasSuffix(answers + "\n"),
+            "\(output)")
+    }
+
     /// The times that make the output of a benchmark long or wide.
     enum Times: CaseIterable {
         /// No contest is decided, and codecs pay on some networks.

@@ -80,17 +80,20 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     private var notesText: String { Self.text(of: notes.map { Note($0).description }) }
 
     /// The answer and the tables. Extras are left out until the text fits on one screen with the notes and warnings.
-    /// If it cannot fit even a large screen without them, nothing is left out.
+    /// If it cannot fit even a large screen without them, nothing is left out. A text that is too long for a small
+    /// terminal ends with the answer again, because its beginning scrolls away.
     package var findings: String {
-        Self.screenLines.lazy.compactMap(findings(within:)).first ?? Self.text(of: answer) + tables
+        let answer = Self.text(of: answer)
+        return Self.screenLines.lazy.compactMap(findings(within:)).first ?? answer + tables + answer
     }
 
     private func findings(within lines: Int) -> String? {
         let remarks = notesText + Self.text(ofWarnings: warnings)
-        // On a small terminal, the beginning of a long text scrolls away. Several answers would fill it again.
-        let ending = lines > Terminal.smallHeight && answer.count == 1 ? Self.text(of: answer) : ""
+        let first = Self.text(of: answer)
+        // The answers for many networks would take the room of the tables.
+        let ending = lines > Terminal.smallHeight && first.lineCount <= lines / 4 ? first : ""
         func fits(_ text: String) -> Bool { (text + ending + remarks).lineCount <= lines }
-        var remaining = Self.text(of: answer) + tables
+        var remaining = first + tables
         if fits(remaining) { return remaining + ending }
         // A small screen must keep all answers, and a third of the rest or three of them.
         let others = extras.prefix { $0.noun != "answer" }.count

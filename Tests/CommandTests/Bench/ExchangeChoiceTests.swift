@@ -139,7 +139,9 @@ import Training
         let (record, text) = try bench(
             "--input normal -b 1K --workers 3,8 --bandwidth 1Mbps,1Gbps --codec fp8 \(exact)")
         #expect(record.choices?.map(\.workers) == [8, 8, 3, 3])
-        #expect(text.ranges(of: "with 3 workers at").count == 2 && text.ranges(of: "with 8 workers at").count == 2)
+        // A long output repeats its answers.
+        let lines = Set(text.split(separator: "\n"))
+        #expect([3, 8].allSatisfy { n in lines.count { $0.hasPrefix("with \(n) workers at") } == 2 })
         let plain = try bench("-b 1K -e 1K --workers 3,8 --clock virtual").text
         #expect(plain.contains("at N = 3 for") && plain.contains("at N = 8 for"))
     }

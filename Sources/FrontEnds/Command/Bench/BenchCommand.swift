@@ -54,10 +54,8 @@ extension VerbCommand {
         let overheadWarnings = console.parts.callOverheadShares.sorted { $0.key < $1.key }.map {
             "\($0): its time leaves out the call into your program and our copies, which take \(Quantity.percent($1)) of the whole"
         }
-        let answer = BenchmarkResult.text(of: result.answer)
-        var text = result.findings + BenchmarkResult.text(ofWarnings: overheadWarnings + result.warnings)
-        if output.isDetailed, text.lineCount > Terminal.smallHeight, !answer.isEmpty { text += "\n" + answer }
-        tableOutput?.show(console.emphasizing(answer, in: text))
+        let text = result.findings + BenchmarkResult.text(ofWarnings: overheadWarnings + result.warnings)
+        tableOutput?.show(console.emphasizing(BenchmarkResult.text(of: result.answer), in: text))
         // The result's notes begin with those of the plan, which are already printed.
         output.note(Array(result.notes.dropFirst(plan.notes.count)))
         try output.write(result)

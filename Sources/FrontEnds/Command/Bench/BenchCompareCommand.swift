@@ -32,7 +32,8 @@ struct BenchCompareCommand: VerbCommand {
         let comparison = try BenchComparison(
             old: StoredRecord(opening: old), new: StoredRecord(opening: new), threshold: threshold)
         output.note(comparison.differences.map { "the runs differ in their \($0)" })
-        output.show(text(comparison, threshold: threshold, isDetailed: output.isDetailed))
+        let text = text(comparison, threshold: threshold, isDetailed: output.isDetailed)
+        output.show(console.emphasizing(comparison.answer.wrapped(), in: text))
         let record: JSONObject = [
             "old": old, "new": new, "threshold": threshold, "rows": comparison.rows, "onlyOld": comparison.onlyOld,
             "onlyNew": comparison.onlyNew, "medianTimeRatio": comparison.medianTimeRatio,

@@ -143,7 +143,8 @@ final class TrainingDisplay {
         guard let running, let first = records.first else { return }
         if let omittedEvaluation { running.show(evaluationTable?.line(omittedEvaluation) ?? "") }
         if isOneTable || algorithms.count > 1, let table = experiment.table(swept: swept) {
-            running.show(isOneTable ? table.rendered(isDetailed: isDetailed) : table.head)
+            let text = isOneTable ? table.rendered(isDetailed: isDetailed) : table.head
+            running.show(console.emphasizing(table.answer, in: text))
             records.forEach(showLine)
         }
         // If the runs were stopped before the last seed, this summary has not been shown yet.

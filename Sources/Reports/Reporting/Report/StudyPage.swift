@@ -45,12 +45,12 @@ extension ReportFigures {
 
     /// The main tables of a study; empty for other records. `subject` follows their titles.
     func studySection(of subject: String = "") -> String {
-        studyTables.map { Self.section($0.title + subject, $0.table.paperTable) }.joined()
+        studyTables.map { Self.section($0.title + subject, $0.table.pageTable) }.joined()
     }
 
     /// The tables on the trials and the runs of a study.
     func studyDetails(of subject: String = "") -> String {
-        StudyDetails(studiedConfigs).ofRuns.map { Self.section($0.title + subject, $0.table.paperTable) }.joined()
+        StudyDetails(studiedConfigs).ofRuns.map { Self.section($0.title + subject, $0.table.pageTable) }.joined()
     }
 
     private static func section(_ title: String, _ table: PaperTable) -> String {

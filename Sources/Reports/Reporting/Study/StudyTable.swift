@@ -87,16 +87,22 @@ struct StudyTable {
         return rows.text + legend.map { $0.wrapped() + "\n" }.joined()
     }
 
-    /// The table for a page or a paper.
+    /// The table for a paper, whose caption has the warning on cores.
     var paperTable: PaperTable {
+        paperTable(warning: configs.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : "")
+    }
+
+    /// The table for a page, which has its warnings at the top.
+    var pageTable: PaperTable { paperTable(warning: "") }
+
+    private func paperTable(warning: String) -> PaperTable {
         let rows = configs.map { config in
             let cut = config.runs.first?.defaults?.shortening?.text
             return [config.label + (cut.map { ", \($0)" } ?? "")] + cells(of: config)
         }
         let simulated = configs.contains { $0.record.isSimulated } ? " Times and tau are simulated." : ""
-        let doubt = configs.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""
         let entries = (["N: workers"] + legend).map { $0.hasSuffix(".") ? $0 : $0 + "." }
-        let caption = entries.joined(separator: " ") + simulated + doubt
+        let caption = entries.joined(separator: " ") + simulated + warning
         return PaperTable(head: ["algorithm"] + columns.map(\.header), rows: rows, caption: caption, keyColumns: 2)
     }
 }

@@ -128,14 +128,17 @@ package struct ExperimentTable {
 
     /// The lines above the table: the verdict, and any warnings about it.
     package var head: String {
-        let firstRuns = rows.map { $0.runs[0] }
-        let networkSettings = RunNetwork.settings(differingAmong: firstRuns)
-        let verdict = RunVerdict(rows.map { (name(of: $0, without: networkSettings), $0.summary) })
-        var lines = verdict?.lines ?? []
-        lines += [RunWarnings.poorEnd(rows.flatMap(\.runs))].compactMap(\.self)
+        var lines = [RunWarnings.poorEnd(rows.flatMap(\.runs))].compactMap(\.self)
         lines += RunWarnings.lines(rows.map { (name(of: $0), RunWarnings.doubts(on: $0.runs)) })
-        lines += RunWarnings.unfairDefaults(of: firstRuns)
-        return lines.map { $0.printable.wrapped() + "\n" }.joined()
+        lines += RunWarnings.unfairDefaults(of: rows.map { $0.runs[0] })
+        return answer + lines.map { $0.printable.wrapped() + "\n" }.joined()
+    }
+
+    /// The verdict, with which `head` begins; empty if there is none.
+    package var answer: String {
+        let networkSettings = RunNetwork.settings(differingAmong: rows.map { $0.runs[0] })
+        let verdict = RunVerdict(rows.map { (name(of: $0, without: networkSettings), $0.summary) })
+        return (verdict?.lines ?? []).map { $0.printable.wrapped() + "\n" }.joined()
     }
 
     /// The algorithm of a row, with its swept values.
