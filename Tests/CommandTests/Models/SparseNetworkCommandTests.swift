@@ -59,6 +59,23 @@ import Testing
             try workspace.runs("\(line) \(given)")[0].lastPoint["loss"] as? Double == run.lastPoint["loss"] as? Double)
     }
 
+    @Test(arguments: ["", "--tune step-size", "--details"]) func `a comparison names its dense shares`(options: String)
+        throws
+    {
+        try workspace.write("data", words(200))
+        let output = try workspace.relaxed(
+            "train data --sparse --hidden 4 --workers 1 --epochs 1 --algorithm sgd,asgd --json record \(options)"
+        ).output
+        let line = try #require(output.split(separator: "\n").first { $0.hasPrefix("--dense-share: ") }, "\(output)")
+        for run in try StoredRun.all(in: workspace.text("record")) {
+            let share = try #require(run["denseShare", as: Double.self])
+            #expect(
+                line.split(separator: ";").contains {
+                    $0.contains("\(share) for") && $0.contains(" " + run.text("settings.algorithm"))
+                })
+        }
+    }
+
     @Test(arguments: [
         (2_000, "--step-size 0.1", true), (100, "--step-size 0.1", false), (100, "--sparse", true),
         (2_000, "--standardise all", false),

@@ -1,5 +1,7 @@
 // Defines what a record says about `--tune step-size`.
 
+internal import Platform
+
 /// The step sizes that were tried for a series of runs, and the best one.
 package struct StepSizeTuning: Codable, Sendable, Equatable {
     package struct Trial: Codable, Sendable, Equatable {
@@ -22,10 +24,12 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         /// The trial's values of `StepSizeTuning.momentum` and `StepSizeTuning.denseShare`.
         package var momentum, denseShare: Double?
 
-        /// What tells the trial from others with the same step size, such as `auto*cosine, momentum 0.9`.
+        /// What tells the trial from others with the same step size, such as `auto*cosine, dense share 0.5`.
         package var variant: String {
-            [schedule, momentum.map { "momentum \($0)" }, denseShare.map { "dense share \($0)" }].compactMap(\.self)
-                .joined(separator: ", ")
+            [schedule, momentum.map { "Nesterov momentum \($0)" }, denseShare.map { "dense share \($0)" }].compactMap(
+                \.self
+            )
+            .joined(separator: ", ")
         }
 
         /// A trial of which only the final loss is known.
@@ -94,14 +98,18 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         self.seed = seed
     }
 
+    /// The trial that was chosen.
+    package var best: Trial? {
+        trials.first {
+            $0.stepSize == stepSize && $0.schedule == schedule && $0.momentum == momentum && $0.denseShare == denseShare
+        }
+    }
+
     /// A warning that the chosen step size may be poor; nil if there is no sign of that.
     package var warning: String? {
         let sizes = trials.map(\.stepSize)
         if stepSize == sizes.min() || stepSize == sizes.max() {
             return "tuning found no minimum: the step size is at the edge of those that were tried"
-        }
-        let best = trials.first {
-            $0.stepSize == stepSize && $0.schedule == schedule && $0.momentum == momentum && $0.denseShare == denseShare
         }
         return best?.blewUp == true ? "at the tuned step size, the loss first rose to twice its start" : nil
     }
@@ -113,8 +121,11 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         var text: FigureText = isByTime ? "the time to the target is the shortest" : "the \(lossName) is the lowest"
         text += " of \(trials.count) trials with step sizes from \(.number(sizes.min() ?? 0, digits: 3))"
         text += " to \(.number(sizes.max() ?? 0, digits: 3))"
-        if let momentum { text += "; it has the Nesterov momentum \(.number(momentum, digits: 1))" }
-        if let denseShare { text += "; it has the dense share \(.number(denseShare, digits: 3))" }
+        let options = [
+            momentum.map { "\(Setting.momentum) \($0) \(Setting.nesterov)" },
+            denseShare.map { "\(Setting.denseShare) \($0)" },
+        ]
+        for case let option? in options { text += "; the search also chose \(option)" }
         return AlgorithmFigure(Self.key, self, text: text)
             .summarised(under: .stepSize, as: "the best of \(trials.count) trials")
     }

@@ -60,6 +60,7 @@ package struct ExperimentTable {
             + table.rendered(width: isDetailed ? Terminal.width : Terminal.shortWidth)
             + footer(hiddenRows: rows.count - shown.count).printable.wrapped() + "\n"
             + stepSizes(of: shown, unlessAmong: columns).wrapped()
+            + TrainingTables.denseShares(of: shown.map { (name(of: $0), $0.runs[0]) }).wrapped()
     }
 
     /// The `mostRows` best rows, in their original order.

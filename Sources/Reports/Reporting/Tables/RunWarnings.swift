@@ -66,8 +66,7 @@ enum RunWarnings {
     /// if it improves the test loss by over 10% less.
     private static func overfitting(_ run: RunRecord) -> String? {
         guard let tuning = run.tuning else { return nil }
-        let chosen = tuning.trials.first { $0.stepSize == tuning.stepSize && $0.schedule == tuning.schedule }
-        guard let chosen, chosen.secondsToTarget == nil, let chosenLoss = chosen.testLoss,
+        guard let chosen = tuning.best, chosen.secondsToTarget == nil, let chosenLoss = chosen.testLoss,
             let bestLoss = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
         else { return nil }
         // Only built-in models record the loss of a constant prediction.

@@ -78,14 +78,27 @@ public enum TrainingTables {
     /// The lines on the step sizes of a comparison whose table does not show them.
     package static func stepSizes(of records: [RunRecord]) -> String {
         stepSizes(of: records.map { ($0.settings.algorithm, $0.settings.stepSize) })
+            + denseShares(of: records.map { ($0.settings.algorithm, $0) })
     }
 
     /// A line that lists each step size with the algorithms that use it; empty if all use the same one.
     static func stepSizes(of runs: [(name: String, step: String)]) -> String {
-        let parts = runs.map(\.step).distinct.map { step in
-            "\(step) for " + runs.filter { $0.step == step }.map(\.name).distinct.joined(separator: ", ")
+        Set(runs.map(\.step)).count < 2 ? "" : line("step sizes", runs)
+    }
+
+    /// The same for the dense shares that a search has chosen; empty if it has chosen none.
+    static func denseShares(of runs: [(name: String, record: RunRecord)]) -> String {
+        let chosen = runs.compactMap { name, record in
+            (record.tuning?.denseShare ?? record.pilot?.denseShare).map { (name, "\($0)") }
         }
-        return parts.count < 2 ? "" : ("step sizes: " + parts.joined(separator: "; ")).printable + "\n"
+        return chosen.isEmpty ? "" : line("\(Setting.denseShare)", chosen)
+    }
+
+    private static func line(_ title: String, _ runs: [(name: String, step: String)]) -> String {
+        let parts = runs.grouped(by: \.step).map {
+            "\($0[0].step) for " + $0.map(\.name).distinct.joined(separator: ", ")
+        }
+        return "\(title): \(parts.joined(separator: "; "))".printable + "\n"
     }
 
     // MARK: The lines on a run
