@@ -24,6 +24,8 @@ package struct Candidate: Sendable, CustomStringConvertible {
     package let algorithm: Algorithm
     package let collective: String?
     package let codec: CodecConfiguration?
+    /// Whether the benchmark has found the codec's error too large. Only a codec that the user has named can be.
+    package var exceedsErrorLimit = false
     /// The size of the smallest model for which this candidate is offered.
     private var leastParameters = 1
 

@@ -55,7 +55,8 @@ import Testing
         #expect(
             lines.dropFirst(first + 2).prefix(6) == [
                 "exact gradients: gradient-aggregation with ring-allreduce, 48.1 s",
-                "compressed: ec-sgd with top-k:fraction=0.01 on multi-server, 821 ms, speed-up", "  58.6",
+                "compressed: ec-sgd with top-k:fraction=0.01 on multi-server, 821 ms, speed-up",
+                "  58.6, but above the error limit",
                 "compressed, for Adam and its relatives: csgd with quantize:bits=4 on",
                 "  multi-server, 6.29 s, speed-up 7.65",
                 "local steps: diloco:period=128,fragments=8,delay=4 with quantize:bits=4, 123 ms,",

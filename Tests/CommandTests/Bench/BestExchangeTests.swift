@@ -97,7 +97,7 @@ import Training
 
     @Test func `a plain comparison of codecs has the best plain AllReduce, too`() throws {
         let rows = try bench("--codec sign --codec-time none --workers 16 -b 4K -e 4K").rows
-        #expect(rows.map(\.algorithm) == ["recursive-doubling", "multi-server", "multi-server"])
+        #expect(rows.map(\.algorithm) == ["recursive-doubling", "multi-server", "all-gather:by=doubling"])
     }
 
     // MARK: Errors

@@ -96,6 +96,16 @@ import Testing
         #expect(try checkBenchmark(summed + " --codec fp16;low-rank", .layers, cluster) == 16)
     }
 
+    @Test func `both verbs search the collectives of a named codec, and say if its error is too large`() throws {
+        let job = "--workers 8 --bandwidth 1Gbps --latency 5ms --codec-time 100us --codec top-k"
+        let advice = try workspace.relaxed("advise --parameters 1e6 --compute 1ms \(job)").output
+        #expect(
+            advice.replacing("\n  ", with: " ").contains(
+                /top-k on all-gather:by=doubling, .*, but above the error limit/), "\(advice)")
+        let times = try workspace.relaxed("bench collectives -b 1M -e 1M --clock virtual \(job)").output
+        #expect(times.contains("\nall-gather:by=doubling top-k does not win, because its error"), "\(times)")
+    }
+
     /// Each message would take gigabytes if it were really encoded.
     @Test(arguments: ["sparsify", "threshold"]) func `a sample gives the messages of a large model`(codec: String)
         throws

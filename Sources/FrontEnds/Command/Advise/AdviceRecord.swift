@@ -281,6 +281,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
         func text(_ name: String, _ line: Line) -> String {
             "\n\(name): \(line.title), \(Quantity.seconds(line.roundSeconds))"
                 + (line.isSynchronous ? "" : ", speed-up \(Quantity.number(line.speedUp, digits: 3))")
+                + (line.row.candidate.exceedsErrorLimit ? ", but above the error limit" : "")
         }
         let rows = chosen.map { name, line in
             let other = tiers.first { $0.tier.rawValue == name }?.forAdam

@@ -40,7 +40,9 @@ struct AdvisedCodecs {
             }
             return try codecs.compactMap { codec in
                 let best = own.filter { $0.algorithm.codec?.description == codec.description }.recommended.first
-                return try best?.exchange.map { try Candidate($0, codec: codec) }
+                var candidate = try best?.exchange.map { try Candidate($0, codec: codec) }
+                candidate?.exceedsErrorLimit = best?.isWithinErrorLimit == false
+                return candidate
             }
         }
     }

@@ -23,9 +23,8 @@ struct ExchangeContestants {
         let asksOnlyForTimes = !request.collectives.isEmpty && !request.asksForChoice
         var all = requested.contains(where: \.isCompressedAllReduce) && !asksOnlyForTimes ? try baselines() : []
         for collective in requested {
-            // Training chooses the AllReduce of a codec whose messages add up, so any benchmark does, too.
-            if case .compressed(_, let codec) = collective,
-                request.asksForChoice || (codec.isSummable && request.clock.isModel),
+            // Only a modelled network has prices by which to find a codec's collectives.
+            if case .compressed(_, let codec) = collective, request.asksForChoice || request.clock.isModel,
                 request.collectives.isEmpty || !request.names(codec)
             {
                 for count in [counts[0], counts[counts.count - 1]].distinct {

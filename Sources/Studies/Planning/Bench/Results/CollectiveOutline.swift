@@ -172,7 +172,12 @@ struct CollectiveOutline {
             }
         var notes = [legend]
         if shownSweeps.count < sweeps.count { notes.append("these are the fastest for each N; --details shows all") }
-        return notes + barrierNote + spread(correct.map { $0[$0.count - 1] })
+        let ofLargest = correct.map { $0[$0.count - 1] }
+        let fastest = ofLargest.min { $0.done.p50Seconds < $1.done.p50Seconds }
+        if sweeps.count > 1, let fastest, fastest.isWithinErrorLimit == false {
+            notes.append("\(name(fastest)) does not win, because its error is above the limit of --max-error")
+        }
+        return notes + barrierNote + spread(ofLargest)
     }
 
     private var barrierNote: [String] {
