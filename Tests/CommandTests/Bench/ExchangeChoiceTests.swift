@@ -139,9 +139,10 @@ import Training
         let (record, text) = try bench(
             "--input normal -b 1K --workers 3,8 --bandwidth 1Mbps,1Gbps --codec fp8 \(exact)")
         #expect(record.choices?.map(\.workers) == [8, 8, 3, 3])
-        // A long output repeats its answers.
-        let lines = Set(text.split(separator: "\n"))
-        #expect([3, 8].allSatisfy { n in lines.count { $0.hasPrefix("with \(n) workers at") } == 2 })
+        // Each N has two answers, and the long output repeats them at its end.
+        let answers = text.split(separator: "\n").filter { $0.hasPrefix("with ") }
+        #expect(answers.map { $0.prefix(17) } == [8, 8, 3, 3, 8, 8, 3, 3].map { "with \($0) workers at" })
+        #expect(answers.prefix(4) == answers.suffix(4))
         let plain = try bench("-b 1K -e 1K --workers 3,8 --clock virtual").text
         #expect(plain.contains("at N = 3 for") && plain.contains("at N = 8 for"))
     }

@@ -78,6 +78,8 @@ import Testing
         #expect(try gain(run("close.csv " + options)) == gain(chosen))
         let tuned = try run("close.csv --tune step-size")
         #expect(tuned["tuning.momentum"] == 0.9)
+        let ofSeeds = try workspace.relaxed("train --label 1 --hidden 8 close.csv --tune step-size --seeds 2").output
+        #expect(ofSeeds.replacing("\n  ", with: " ").contains("with Nesterov momentum 0.9"), "\(ofSeeds)")
         let ofTuned = options.replacing(chosen.text("settings.stepSize"), with: tuned.text("settings.stepSize"))
         #expect(try gain(run("close.csv " + ofTuned)) == gain(tuned))
         for other in try ["noise.csv", "close.csv --momentum 0", "close.csv --optimizer sgd"].map(run) {

@@ -66,7 +66,11 @@ package enum StalenessRemarks {
     /// The step sizes that tuning has found, by algorithm and N.
     package static func tunedStepSizes(of records: [RunRecord]) -> String {
         records.filter(\.isTuned).grouped(by: \.variantName).map { runs in
-            let steps = runs.map { "\($0.settings.stepSize) (N = \($0.settings.workers))" }.distinct
+            let steps = runs.map { run in
+                let momentum = run.tuning?.momentum.map { " with Nesterov momentum \($0)" } ?? ""
+                let share = run.tuning?.denseShare.map { " with dense share \($0)" } ?? ""
+                return "\(run.settings.stepSize)\(momentum)\(share) (N = \(run.settings.workers))"
+            }.distinct
             return "\(runs[0].variantName): tuned step size \(steps.joined(separator: ", "))\n"
         }.joined()
     }
