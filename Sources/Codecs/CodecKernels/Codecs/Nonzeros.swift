@@ -1,14 +1,13 @@
-// Checks whether a vector is sparse. Any thread may run this code while no other thread writes to the vector.
+// Counts the nonzeros of a vector. Any thread may run this code while no other thread writes to the vector.
 
-/// Whether at most `limit` of `count` floats are nonzero. A NaN counts as nonzero. Reads the floats in blocks, and
-/// stops as soon as a block takes the total over the limit.
-package func hasNonzeros(_ x: UnsafePointer<Float>, count: Int, atMost limit: Int) -> Bool {
-    if limit < 0 { return false }
+/// How many of `count` floats are nonzero. A NaN counts as nonzero. Reads the floats in blocks, and returns the total so
+/// far as soon as a block takes it over `limit`.
+package func countNonzeros(_ x: UnsafePointer<Float>, count: Int, stoppingAbove limit: Int = .max) -> Int {
     let bytes = unsafe UnsafeRawPointer(x)
     let block = 4_096
     var zeros = 0
     var start = 0
-    while start < count {
+    while start < count && start &- zeros <= limit {
         let end = min(count, start &+ block)
         // Four accumulators, so that additions do not wait for each other.
         var a = SIMD8<UInt32>.zero
@@ -29,9 +28,8 @@ package func hasNonzeros(_ x: UnsafePointer<Float>, count: Int, atMost limit: In
             i &+= 1
         }
         start = end
-        if end &- zeros > limit { return false }
     }
-    return true
+    return start &- zeros
 }
 
 /// 1 in each of eight lanes whose float is zero, otherwise 0.

@@ -53,6 +53,12 @@ package final class NonzerosCodec: PlaceListSparsifier {
         (4 * count - SparseSelection.placeBytes(count: count, kept: 0) + 5) / 6 - 1
     }
 
+    /// The number of elements that a message for `vector` would keep.
+    package static func nonzeros(in vector: UnsafeBufferPointer<Float>) -> Int {
+        guard let x = vector.baseAddress else { return 0 }
+        return unsafe countNonzeros(x, count: vector.count)
+    }
+
     /// The size of the message for a vector of `count` elements with this many nonzeros.
     package static func encodedBytes(count: Int, nonzeros: Int) -> Int {
         guard nonzeros <= mostNonzerosWhenSparse(count: count) else { return CodecHeader.byteCount + 4 * count }
@@ -66,7 +72,7 @@ package final class NonzerosCodec: PlaceListSparsifier {
         let limit = Self.mostNonzerosWhenSparse(count: count)
         let isSparse = unsafe vector.withUnsafeBufferPointer { vector in
             guard let x = vector.baseAddress else { return false }
-            return unsafe hasNonzeros(x, count: count, atMost: limit)
+            return unsafe countNonzeros(x, count: count, stoppingAbove: limit) <= limit
         }
         guard isSparse else { return try encodePlain(vector, plainHeader, into: &bytes) }
         return try encodeValues(vector, draw: draw, into: &bytes)

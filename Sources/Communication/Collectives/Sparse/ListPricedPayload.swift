@@ -30,7 +30,8 @@ extension SumCollective {
         let count = head.count + tail.count
         var nonzeros = 0
         communicator.unpriced {
-            nonzeros = unsafe Self.nonzeros(in: .init(floats(head))) + Self.nonzeros(in: .init(floats(tail)))
+            nonzeros =
+                unsafe NonzerosCodec.nonzeros(in: .init(floats(head))) + NonzerosCodec.nonzeros(in: .init(floats(tail)))
         }
         let price = bytesAsListIfShorter(count, nonzeros: nonzeros)
         try unsafe communicator.send(byteCount: 4 * count, pricedAs: price, to: peer) {
@@ -40,13 +41,9 @@ extension SumCollective {
 
     func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError) {
         try unsafe communicator.receive(from: peer) { message in
-            let nonzeros = unsafe Self.nonzeros(in: message.assumingMemoryBound(to: Float.self))
+            let nonzeros = unsafe NonzerosCodec.nonzeros(in: message.assumingMemoryBound(to: Float.self))
             communicator.countReceived(message.count, as: bytesAsListIfShorter(message.count / 4, nonzeros: nonzeros))
             unsafe vector.take(head, and: tail, from: message, adding: adding)
         }
-    }
-
-    private static func nonzeros(in floats: UnsafeBufferPointer<Float>) -> Int {
-        unsafe floats.reduce(0) { $0 &+ ($1 != 0 ? 1 : 0) }
     }
 }
