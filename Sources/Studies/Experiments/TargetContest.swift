@@ -37,7 +37,7 @@ package struct TargetContest {
     /// `knownSeconds` is the best time of earlier contests. `progress` gets the index of each contestant.
     package init(
         _ contestants: [Contestant], single: PreparedRun, knownSeconds: Double, budget: Double, on machine: Topology,
-        team: WorkerTeam, stop: StopRequest, progress: (Int) -> Void
+        team: WorkerTeam, stop: StopRequest, clock: @escaping BudgetClock = realClock, progress: (Int) -> Void
     ) throws {
         var prepared =
             contestants.map { PreparedConfig([$0.run], role: .run) } + [PreparedConfig([single], role: .single)]
@@ -45,7 +45,7 @@ package struct TargetContest {
             prepared[index].entersRace = true
             prepared[index].single = contestants.count
         }
-        let plan = StudyPlan(prepared, budget: budget, on: realClock)
+        let plan = StudyPlan(prepared, budget: budget, on: clock)
         let mostAtOnce = machine.defaultWorkerCount
         let trials = TrainedStudy(
             prepared, RunScheduler(contestants.map { [$0.run] }, on: machine, team: team),
@@ -53,7 +53,7 @@ package struct TargetContest {
         defer { withExtendedLifetime(trials) {} }
         let configs = Config.all(
             prepared.indices.map { prepared[$0].makeConfigPlan(number: $0, in: plan, mostAtOnce: mostAtOnce) }, trials)
-        let ledger = Ledger(budget: budget, trials, on: realClock)
+        let ledger = Ledger(budget: budget, trials, on: clock)
         let race = Race(LossSearch(configs: configs, ledger: ledger, queue: TrialQueue(ledger)))
         race.admit(Array(configs.dropLast()))
 
@@ -72,27 +72,35 @@ package struct TargetContest {
                 try race.search.queue.complete([(config, { try race.findRows(of: config, seeds: seeds) })])
             }
         }
+        // All searches need the target and the rows of one worker, so these may take all the time.
+        let baseline = configs[contestants.count]
+        try ledger.stage(share: 1) {
+            try race.search.queue.complete([(baseline, { try race.findRows(of: baseline, seeds: Seeds.fewest) })])
+        }
         for (index, contestant) in contestants.enumerated() {
             let leastRows = max(contestant.leastRows, configs[index].plan.fewestRows)
             if contestant.seconds(leastRows) <= Self.mostTimesOfBest * best {
-                // The first search also finds the target. No later one may take the time of all others.
-                let share = index == 0 ? 1 : min(1, 3 / Double(contestants.count - index))
-                try search(index, seeds: Seeds.fewest, share: share)
+                // No search may take the time of all others.
+                try search(index, seeds: Seeds.fewest, share: min(0.5, 3 / Double(contestants.count - index)))
             } else {
                 configs[index].rowsToTarget = RowsToTarget(
                     rows: [leastRows], isLowerBound: true, isReplayed: false, stepSize: 0)
             }
         }
-        for index in contestants.indices {
-            let isOpen = configs[index].rowsToTarget == nil || seconds(of: index) < Self.closeTimesOfBest * best
-            if isOpen { try search(index, seeds: Seeds.usual, share: 0.5) }
+        // Searches that have run out of time go on, unless they have already lost.
+        let unfinished = contestants.indices.filter { configs[$0].placeOfRows == nil }
+        for index in unfinished where contestants[index].seconds(configs[index].rowsToTarget?.meanRows ?? 0) < best {
+            try search(index, seeds: Seeds.fewest, share: index == unfinished.last ? 1 : 0.5)
+        }
+        for index in contestants.indices where seconds(of: index) < Self.closeTimesOfBest * best {
+            try search(index, seeds: Seeds.usual, share: 0.5)
         }
         guard let found = race.targets.values.first else {
             let reason = configs.compactMap(\.omission).first ?? "one worker takes too long"
             throw InputError(at: single.problem.summary.train.name, "gives no target to race for: \(reason)")
         }
         target = found.record
-        singleRows = configs[contestants.count].firstRows
+        singleRows = baseline.firstRows
         rows = configs.dropLast().map(\.rowsToTarget)
         omissions = configs.dropLast().map { $0.rowsToTarget == nil ? $0.omission ?? "the time has run out" : nil }
     }

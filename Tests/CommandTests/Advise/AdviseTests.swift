@@ -67,6 +67,18 @@ import Testing
         #expect(found.candidates[found.advised].measuredSeconds != nil)
     }
 
+    /// One average at the end never reaches the lower loss. Its search ends long before the winner's time.
+    @Test(arguments: [(0.45, false), (0.28, true)])
+    func `the advice names a candidate that may still be faster`(loss: Double, isOpen: Bool) throws {
+        #expect(
+            try workspace.relaxed("data generate sparse --rows 400 --features 40 --nonzeros 5 --out data").code == 0)
+        let outcome = try workspace.relaxed(
+            "advise data --workers 16 --batch-size 8 --compute 1ms --epochs 1 --latency 1 --target-loss \(loss) "
+                + "--algorithm gradient-aggregation,local-sgd:period=100000")
+        #expect(outcome.output.contains("Advice: "), "\(outcome.output)")
+        #expect(outcome.output.contains("The search has not ruled out local-sgd") == isOpen, "\(outcome.output)")
+    }
+
     @Test(arguments: ["", "data "]) func `the printed command takes the time that is promised`(data: String) throws {
         try workspace.write("data", sampleRows(240))
         let asked = data.isEmpty ? "--parameters 1e6" : "data --batch-size 8 --epochs 1"

@@ -1,9 +1,11 @@
 // Formats the advice of `relaxed advise` for one network as JSON, CSV and text. The main thread uses this code.
 
+import Benchmarks
 import Collectives
 import CommandOptions
 import Measurement
 import Planning
+import Platform
 import Reporting
 import SwitchModel
 import Theory
@@ -117,10 +119,10 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
         /// The updates after which the search has ended without reaching the target.
         private var updatesLookedAt: Double? { needed.flatMap { $0.isLowerBound ? updates(ofRows: $0.meanRows) : nil } }
+        /// The least time to the target that the search allows.
+        var leastSeconds: Double { predictedSeconds ?? updatesLookedAt.map(row.seconds) ?? 0 }
         var timeText: String {
-            predictedSeconds.map(Quantity.seconds) ?? updatesLookedAt.map {
-                "> " + Quantity.seconds(row.seconds(ofUpdates: $0))
-            } ?? "no result"
+            needed == nil ? "no result" : (predictedSeconds == nil ? "> " : "") + Quantity.seconds(leastSeconds)
         }
 
         var json: JSONObject {
@@ -252,6 +254,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
         var text = "Advice: \(name), a loss of \(loss) after \(Quantity.seconds(seconds))."
         if let forAdam { text += "\nBest \(AdamAdvice.lead): \(forAdam.title). \(AdamAdvice.reason)" }
         if !tooCloseToCall.isEmpty { text += "\nToo close to call: \(closeTitles)." }
+        let open = lines.filter { $0.predictedSeconds == nil && $0.leastSeconds < seconds }.map(\.algorithm).distinct
+        if !open.isEmpty { text += "\nThe search has not ruled out \(open.abridged)." }
         return text + codingNote(([advised] + tooCloseToCall).map { lines[$0] })
     }
 
