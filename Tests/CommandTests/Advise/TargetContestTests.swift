@@ -26,7 +26,8 @@ struct TargetContestTests {
     @Test func `a slow search leaves time for the others`() throws {
         let workspace = try Workspace()
         try workspace.write("data", sampleRows(240))
-        let (machine, team) = (try Topology.ofThisMachine(), try WorkerTeam(placement: .unpinned(workers: 1)))
+        let machine = try Topology.ofThisMachine()
+        let team = try WorkerTeam(placement: .unpinned(workers: 1))
         func run(_ algorithm: String, workers: Int) throws -> PreparedRun {
             let texts = [
                 "algorithm": algorithm, "clock": "virtual", "compute": "1ms", "batch-size": "8", "epochs": "2",
